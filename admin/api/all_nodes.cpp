@@ -41,15 +41,9 @@ void note_missing(node_rows& to, const std::vector<node_reply>& replies) {
 } // namespace
 
 base::result<list_part> ask_for_part(api_server& api, const api_request& by,
-                                     const operation& what,
-                                     const operation& for_others,
-                                     const reply_editor& edit,
-                                     node_rows& about) {
-  auto replies = api.runner().gather(what, for_others, caller_of(by));
+                                     const operation& what, node_rows& about) {
+  auto replies = api.runner().gather(what, caller_of(by));
   note_missing(about, replies);
-  for (std::size_t i = 1; edit && i < replies.size(); ++i)
-    if (replies[i].result)
-      edit(*replies[i].result, replies[i].node);
   auto merged = merge_replies(operation_scope::list, std::move(replies));
   if (!merged)
     return merged.error();

@@ -31,18 +31,11 @@ node_rows ask_all(api_server& api, const api_request& by,
 node_rows ask_node_or_all(api_server& api, const api_request& by,
                           const operation& what, const std::string& node);
 
-using reply_editor =
-  std::function<void(boost::json::value& reply, const std::string& node)>;
 /// Merges the parts of a list that all nodes have, keyed by `row_key`.
 /// @param what  has the scope `list`.
-/// @param for_others  is sent to the other nodes in its place.
-/// @param edit  sees the reply of each other node first. It may be empty.
 /// @param about  receives all that a `node_rows` has besides its rows.
 base::result<list_part> ask_for_part(api_server& api, const api_request& by,
-                                     const operation& what,
-                                     const operation& for_others,
-                                     const reply_editor& edit,
-                                     node_rows& about);
+                                     const operation& what, node_rows& about);
 
 /// The error for an object that is in none of the rows: `not_found`, or
 /// `unavailable` if a node that did not answer may have it.

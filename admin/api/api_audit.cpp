@@ -6,7 +6,6 @@
 #include "admin/api/api_server.hpp"
 #include "admin/api/redaction.hpp"
 #include "admin/operations/audit/audit_log.hpp"
-#include "base/features/audit.hpp"
 #include "base/secrets.hpp"
 #include "base/wall_time.hpp"
 #include "protocol/topic.hpp"
@@ -171,10 +170,7 @@ api_result run_audited(api_server& api, const api_router& router,
     {"before", before ? without_secrets(*before) : json::value(nullptr)},
     {"after", made_by(request, result)},
     {"status", result.status}};
-  if (auto ids = clients_in(request.body);
-      !ids.empty()
-      && actors::has_feature(api.node().shared(),
-                             base::features::audited_bulks))
+  if (auto ids = clients_in(request.body); !ids.empty())
     change["devices"] = std::move(ids);
   if (auto query = query_parameters_of(request); !query.empty())
     change["query"] = without_secrets(query);

@@ -67,7 +67,5 @@ inline constexpr api_field version_field =
   integer("version", "Changes with the object. A request that has another "
                      "one than the current is refused")
     .in(0, std::numeric_limits<std::int64_t>::max());
-inline constexpr api_outcome not_finalized{
-  409, "The upgrade of the cluster is not finalized"};
 
 } // namespace troupe::admin::registry_input

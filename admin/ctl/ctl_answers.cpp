@@ -4,7 +4,6 @@
 #include "actors/observation/trace_event.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "admin/operations/node_services.hpp"
-#include "base/features/audit.hpp"
 #include "base/wall_time.hpp"
 #include "server/text/json_fields.hpp"
 
@@ -102,10 +101,7 @@ void ctl_answers::record(const ctl_request& asked, const std::string& by,
     after.as_object().erase("devices");
     entry["devices"] = with.at("devices"); // where a search finds them
   }
-  // Earlier cluster versions replicate changes, but not commands.
-  const bool is_command = asked.command->name == ctl_publish_name
-                          && actors::has_feature(runner_.node().shared(),
-                                                 base::features::audit_chains);
+  const bool is_command = asked.command->name == ctl_publish_name;
   if (is_command) {
     const auto put = [&entry](const char* key, const std::string& given) {
       if (!given.empty())

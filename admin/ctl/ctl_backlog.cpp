@@ -42,12 +42,9 @@ std::string print_backlog(const json::value& answer) {
 
 namespace {
 
-/// A node of the previous release does not report the lag.
 std::string lag_in(const json::object& row) {
-  const auto* seconds = row.if_contains("lag_seconds");
-  return seconds == nullptr ? std::string{}
-                            : server::print_duration(static_cast<std::uint64_t>(
-                              seconds->to_number<double>()));
+  return server::print_duration(
+    static_cast<std::uint64_t>(row.at("lag_seconds").to_number<double>()));
 }
 
 } // namespace
@@ -72,8 +69,6 @@ std::string print_groups(const json::value& answer) {
     if (const auto* nodes = x.if_contains("missing"))
       silent = "\nThe members on these nodes are missing: "
                + server::printable(json::serialize(*nodes)) + '\n';
-    if (!x.contains("consumer_list"))
-      continue;
     for (const auto& consumer : x.at("consumer_list").as_array()) {
       const auto& member = consumer.as_object();
       members.add(

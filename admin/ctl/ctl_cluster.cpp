@@ -107,7 +107,7 @@ std::string print_cluster_status(const json::value& answer) {
                 print_lag(shard)});
   }
   text += '\n' + nodes.text() + print_zones(x) + '\n' + shards.text();
-  // A node that is starting or runs the previous release reports no placement.
+  // A node that is starting reports no placement.
   if (!x.contains("placement"))
     return text;
   return text + '\n'

@@ -30,8 +30,6 @@ std::string print_hops(const json::value& answer) {
               ms("p99_us"), ms("p999_us"), ms("max_us"), node});
     };
     add(total, x);
-    if (!x.contains("recent")) // a node of an earlier version
-      continue;
     add(recent, x.at("recent").as_object());
     if (x.at("slowest").as_bool())
       slowest += fmt::format("The slowest stage{}{} is {}.\n",

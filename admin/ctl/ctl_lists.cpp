@@ -19,7 +19,6 @@ ctl_answer join_parts(const ctl_exchange& ask, json::object with) {
   if (!with.contains("limit") || !field_codec::decode(with.at("limit"), limit)
       || limit <= list_part_rows_max || limit > list_rows_max)
     return ask(with);
-  const auto whole = with;
   json::array rows;
   json::object first_meta;
   for (;;) {
@@ -31,14 +30,13 @@ ctl_answer join_parts(const ctl_exchange& ask, json::object with) {
       return answer;
     auto& meta = part->at("meta").as_object();
     const bool has_more = meta.at("hasnext").as_bool();
-    if (has_more && !meta.contains("cursor")) // before cluster version 12
-      return ask(whole);
     if (rows.empty())
       first_meta = meta;
     for (auto& row : part->at("data").as_array())
       rows.push_back(std::move(row));
     // The rows of a node that has not answered would be lost without a word.
-    if (has_more && rows.size() < limit && missing_in(*part).empty()) {
+    if (meta.contains("cursor") && rows.size() < limit
+        && missing_in(*part).empty()) {
       with["cursor"] = meta.at("cursor");
       continue;
     }

@@ -62,7 +62,7 @@ std::string print_moves(const json::object& summary,
 }
 
 std::string print_zones(const json::object& reply) {
-  const auto* zones = reply.if_contains("zones"); // not in the last release
+  const auto* zones = reply.if_contains("zones"); // A starting node has none.
   if (zones == nullptr || zones->as_array().empty())
     return {};
   server::table rows(

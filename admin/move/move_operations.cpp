@@ -13,7 +13,6 @@
 #include "admin/operations/node_services.hpp"
 #include "admin/operations/operation_runner.hpp"
 #include "admin/operations/operation_table.hpp"
-#include "base/features/move.hpp"
 #include "base/wall_time.hpp"
 #include "server/broker.hpp"
 #include "server/text/json_fields.hpp"
@@ -68,11 +67,7 @@ private:
 
 /// Runs a step, and turns what it throws into an error.
 template <class Step>
-operation_result guarded(const operation_context& context, const Step& step) {
-  if (const auto usable = actors::require_feature(
-        context.node.shared(), base::features::session_handover);
-      !usable)
-    return usable.error();
+operation_result guarded(const Step& step) {
   try {
     return step();
   } catch (const net::drivers::failure& why) {
@@ -230,7 +225,7 @@ base::result<json::array> ask_active_nodes(const operation_context& context,
 operation_result
 list_remote_subscriptions::run(const operation_context& context) const {
   using namespace move_steps;
-  return guarded(context, [&]() -> operation_result {
+  return guarded([&]() -> operation_result {
     const move::handover batch{context, {}};
     rules::connectors::emqx_api api{batch.link().api, batch.stopping()};
     json::array rows;
@@ -256,13 +251,12 @@ list_remote_subscriptions::run(const operation_context& context) const {
 operation_result
 check_moved_devices::run(const operation_context& context) const {
   using namespace move_steps;
-  return guarded(context, [&]() -> operation_result {
+  return guarded([&]() -> operation_result {
     auto& node = context.node.shared();
     const client_batch list{devices, text};
     move::locate(context, list.all);
-    auto valid = refresh_catalog(node);
-    if (valid)
-      valid = require_tenant(node, tenant);
+    refresh_catalog(node);
+    auto valid = require_tenant(node, tenant);
     if (valid && action != "count")
       valid = check_tenants(node, list.all, tenant);
     if (!valid)
@@ -273,7 +267,7 @@ check_moved_devices::run(const operation_context& context) const {
 
 operation_result begin_branch::run(const operation_context& context) const {
   using namespace move_steps;
-  return guarded(context, [&]() -> operation_result {
+  return guarded([&]() -> operation_result {
     if (action != "count") {
       move::handover batch{context, {}};
       // An anonymous device would look like an interrupted hand-over.
@@ -298,10 +292,9 @@ operation_result begin_branch::run(const operation_context& context) const {
 
 operation_result forget_branch::run(const operation_context& context) const {
   using namespace move_steps;
-  return guarded(context, [&]() -> operation_result {
+  return guarded([&]() -> operation_result {
     auto& node = context.node.shared();
-    if (const auto fresh = refresh_catalog(node); !fresh)
-      return fresh.error();
+    refresh_catalog(node);
     demand(
       branch_table(node).change(branch, [&](auto& row) -> base::result<void> {
         if (!row)
@@ -315,7 +308,7 @@ operation_result forget_branch::run(const operation_context& context) const {
 
 operation_result hand_over::run(const operation_context& context) const {
   using namespace move_steps;
-  return guarded(context, [&]() -> operation_result {
+  return guarded([&]() -> operation_result {
     const batch_turn turn{context};
     move::handover batch{context, tenant};
     const client_batch list{devices, text};
@@ -362,7 +355,7 @@ operation_result show_move::run(const operation_context& context) const {
   using namespace move_steps;
   const auto other = context.services.runner->on_control(
     [](server::broker& broker) { return broker.settings().move.server; });
-  static_cast<void>(refresh_catalog(context.node.shared()));
+  refresh_catalog(context.node.shared());
   json::array rows;
   std::uint64_t all_devices = 0;
   std::uint64_t all_here = 0;

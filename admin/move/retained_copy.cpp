@@ -7,7 +7,6 @@
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_services.hpp"
 #include "admin/operations/operation_runner.hpp"
-#include "base/features/migration.hpp"
 #include "protocol/topic.hpp"
 #include "rules/sinks/rule_service.hpp"
 #include "server/broker.hpp"
@@ -197,10 +196,6 @@ operation_result copy_retained::run(const operation_context& context) const {
   auto& node = context.node.shared();
   if (const auto active = check_site_is_active(context.node); !active)
     return active.error();
-  if (const auto has =
-        actors::require_feature(node, base::features::retained_seeds);
-      !has)
-    return has.error();
   if (node.disk_full.load())
     return base::error{base::error_kind::exhausted, "the disk is full"};
   json::object reply;

@@ -4,7 +4,6 @@
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/peer_protocol.hpp"
-#include "base/features/lists.hpp"
 #include "cluster/members/site_record.hpp"
 #include "server/broker.hpp"
 
@@ -268,24 +267,17 @@ operation_result operation_runner::run_on_all(const operation& what,
   auto merged = merge_replies(scope, gather(what, caller));
   if (merged && what.info().shares_rows)
     drop_repeated_rows(*merged);
-  if (merged && scope == operation_scope::list
-      && actors::has_feature(node().shared(), base::features::list_pages))
+  if (merged && scope == operation_scope::list)
     add_cursor(*merged, node().options().name);
   return merged;
 }
 
 std::vector<node_reply> operation_runner::gather(const operation& what,
                                                  const std::string& caller) {
-  return gather(what, what, caller);
-}
-
-std::vector<node_reply> operation_runner::gather(const operation& what,
-                                                 const operation& for_others,
-                                                 const std::string& caller) {
   const auto others = other_nodes();
   std::future<std::vector<node_reply>> pending;
   if (!others.empty())
-    pending = send(others, for_others, caller, true);
+    pending = send(others, what, caller, true);
   std::vector<node_reply> replies;
   replies.push_back({node().options().name, run_here(what, caller, false)});
   if (pending.valid())

@@ -40,10 +40,6 @@ public:
   /// Returns the reply of each node, beginning with this one.
   std::vector<node_reply> gather(const operation& what,
                                  const std::string& caller);
-  /// The same, but the other nodes get an operation that older releases know.
-  std::vector<node_reply> gather(const operation& what,
-                                 const operation& for_others,
-                                 const std::string& caller);
   /// The names of all nodes, sorted.
   std::vector<std::string> node_names();
   /// The names of the other nodes that are in a standby site. No operation

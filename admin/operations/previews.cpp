@@ -36,7 +36,6 @@
 #include "auth/tenant_name.hpp"
 #include "auth/user_table.hpp"
 #include "base/features/grants.hpp"
-#include "base/features/previews.hpp"
 #include "base/wall_time.hpp"
 #include "config/schema.hpp"
 #include "protocol/origin.hpp"
@@ -78,27 +77,15 @@ void add_shared(impact& to, const char* kind, std::uint64_t count,
 /// @param node   empty: all nodes
 void add_connection_sum(impact& to, const std::vector<count_connections>& parts,
                         const std::string& node, impact::precision how) {
-  const auto usable = actors::require_feature(
-    to.context.node.shared(), base::features::connection_counts);
   std::uint64_t count = 0;
   bool is_partial = false;
-  for (const auto& which : parts) {
-    if (!usable && !which.bans.empty())
-      return to.fail(usable.error());
-    // The last release counts too, but it does not name the tenants.
-    const auto request = usable ? operation{which}
-                                : query_clients{.listener = which.listener,
-                                                .limit = 0,
-                                                .count = true,
-                                                .tenant = which.tenant};
-    for (const auto& reply : to.ask_nodes(request, node)) {
+  for (const auto& which : parts)
+    for (const auto& reply : to.ask_nodes(which, node)) {
       count += number_in(reply.as_object(), "count");
       is_partial = is_partial || reply.as_object().contains("is_partial");
       for (const auto& name : server::texts_in(reply.as_object(), "tenants"))
         to.include(name);
     }
-  }
-  to.may_include_tenants = !usable && count != 0;
   to.add("connections", count, is_partial || to.lacks_nodes() ? at_least : how);
 }
 

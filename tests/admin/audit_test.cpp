@@ -116,27 +116,27 @@ BOOST_AUTO_TEST_CASE(a_flood_leaves_room_in_the_queue_for_other_chains) {
   BOOST_TEST((queue.has_passed(ticket) && add("command", "north")));
 }
 
-BOOST_AUTO_TEST_CASE(records_displace_only_older_ones_of_their_kind) {
+BOOST_AUTO_TEST_CASE(cached_entries_displace_only_older_ones_of_their_kind) {
   for (const auto kind :
        {audit_kind::unauthorized, audit_kind::tenant_change}) {
     const auto most = records_changes(kind) ? audit_index::changes_max
                                             : audit_index::events_max;
     audit_index index;
-    index.insert_own(numbered(audit_kind::change, 0));
+    index.insert(numbered(audit_kind::change, 0));
     for (std::size_t i = 1; i <= most + 1; ++i)
-      index.insert_replicated(numbered(kind, i));
-    BOOST_TEST(index.items().size() == most + 1);
-    const auto due = index.take_proposals(start);
-    BOOST_TEST_REQUIRE(due.size() == 2U);
-    BOOST_TEST(
-      (due[0].name == "1000000" && due[1].name == "1000001" && !due[1].value));
+      index.insert(numbered(kind, i));
+    index.insert(numbered(kind, most + 1));
+    const auto items = index.items();
+    BOOST_TEST_REQUIRE(items.size() == most + 1);
+    BOOST_TEST(items[0]->line == "1000000");
+    BOOST_TEST(items[1]->line == "1000002");
   }
 }
 
-BOOST_AUTO_TEST_CASE(large_records_are_limited_by_their_bytes) {
+BOOST_AUTO_TEST_CASE(large_cached_entries_are_limited_by_their_bytes) {
   audit_index index;
   for (std::size_t i = 0; i != 10; ++i)
-    index.insert_own(
+    index.insert(
       numbered(audit_kind::change, i, audit_index::change_bytes_max / 4));
   BOOST_TEST(index.items().size() == 3U);
 }

@@ -9,9 +9,6 @@
 #include "admin/operations/certificates/certificate_retirement.hpp"
 #include "admin/operations/errors.hpp"
 #include "auth/user_import.hpp"
-#include "base/features/accounts.hpp"
-#include "base/features/version_7.hpp"
-#include "base/features/version_9.hpp"
 #include "base/tenant_name.hpp"
 #include "server/access/chain_plan.hpp"
 #include "server/access/password_hasher.hpp"
@@ -108,35 +105,22 @@ bool is_selected(const api_request& request, std::string_view tenant) {
 }
 
 base::result<void> check_tenant(api_server& api, const std::string& tenant) {
-  if (tenant == base::head_office)
-    return actors::require_feature(api.node().shared(),
-                                   base::features::head_office_users);
-  if (tenant_exists(api.node().shared().records, tenant))
+  if (tenant == base::head_office
+      || tenant_exists(api.node().shared().records, tenant))
     return {};
   return ops::invalid("there is no tenant "
                       + ops::in_quotes(server::shortened(tenant, 100))
                       + "; create it first");
 }
 
-/// A node of an older version could not read all kinds of users.
-base::result<void> check_storable(api_server& api, const api_request& request,
-                                  const auth::user& user) {
-  const auto& node = api.node().shared();
-  if (kind_of(request) == server::user_kind::client_id) {
-    // It would capture the client of that ID, whichever user name that sends.
-    if (base::is_tenant_name(user.tenant))
-      return base::error{base::error_kind::forbidden,
-                         "a tenant cannot have the password of a client ID; "
-                         "create a user name instead"};
-    if (auto enabled =
-          actors::require_feature(node, base::features::client_id_passwords);
-        !enabled)
-      return enabled;
-  }
-  if (user.hash.starts_with("$md5$") || user.hash.starts_with("$sha1$"))
-    return actors::require_feature(node, base::features::weak_hashes);
-  if (user.hash.starts_with("$pbkdf2-sm3$"))
-    return actors::require_feature(node, base::features::sm3_hashes);
+base::result<void> check_owner(const api_request& request,
+                               const auth::user& user) {
+  // It would capture the client of that ID, whichever user name that sends.
+  if (kind_of(request) == server::user_kind::client_id
+      && base::is_tenant_name(user.tenant))
+    return base::error{base::error_kind::forbidden,
+                       "a tenant cannot have the password of a client ID; "
+                       "create a user name instead"};
   return {};
 }
 
@@ -369,8 +353,8 @@ api_result create_user(api_server& api, const api_request& request) {
         set_password(api, made, server::text_in(body, "password"));
       !wrong.empty())
     return api_result::failure(400, "BAD_REQUEST", wrong);
-  if (const auto storable = check_storable(api, request, made); !storable)
-    return to_api(storable.error());
+  if (const auto allowed = check_owner(request, made); !allowed)
+    return to_api(allowed.error());
   auto& shared =
     *api.on_control([](server::broker& of) { return &of.shared_accounts(); });
   const auto said = shared.put(made, 0, kind_of(request));
@@ -424,8 +408,8 @@ api_result change_user(api_server& api, const api_request& request) {
           set_password(api, *found, server::text_in(body, "password"));
         !wrong.empty())
       return api_result::failure(400, "BAD_REQUEST", wrong);
-  if (const auto storable = check_storable(api, request, *found); !storable)
-    return to_api(storable.error());
+  if (const auto allowed = check_owner(request, *found); !allowed)
+    return to_api(allowed.error());
   const auto said = shared.put(*found, revision, kind_of(request));
   if (actors::is_outdated(said))
     return changed_meanwhile(name);
@@ -551,8 +535,8 @@ api_result import_users(api_server& api, const api_request& request) {
     return api_result::failure(400, "BAD_REQUEST",
                                "the file contains no users");
   for (const auto& user : all)
-    if (const auto storable = check_storable(api, request, user); !storable)
-      return to_api(storable.error());
+    if (const auto allowed = check_owner(request, user); !allowed)
+      return to_api(allowed.error());
   if (auto no = not_kept(api, shared.put(all, kind_of(request))))
     return std::move(*no);
   return api_result::nothing();

@@ -131,13 +131,11 @@ api_result verify_chains(api_server& api, const api_request& request) {
 }
 
 constexpr api_outcome sizes[] = {
-  {200, "The limits and the chains.", object(status_fields)},
-  {409, "The upgrade is not finalized."}};
+  {200, "The limits and the chains.", object(status_fields)}};
 constexpr api_outcome verdicts[] = {
   {200, "All entries are unchanged.", object(verified_fields)},
   {400, "An anchor is not a hash."},
-  {409, "The log was altered, an anchor is missing, or the upgrade is not "
-        "finalized."}};
+  {409, "The log was altered, or an anchor is missing."}};
 constexpr api_outcome page[] = {
   {200, "The entries of all nodes, the newest first", page_of(entry_fields)}};
 

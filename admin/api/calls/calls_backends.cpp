@@ -2,7 +2,6 @@
 // authenticator is in calls_accounts.cpp, and the status in calls_exporter.cpp.
 
 #include "admin/api/calls/calls.hpp"
-#include "admin/api/calls/client_lookup.hpp"
 #include "admin/api/chain_handlers.hpp"
 #include "admin/api/driver_fields.hpp"
 #include "admin/operations/clients/clients.hpp"
@@ -59,7 +58,8 @@ api_result change_settings_of_chain(api_server& api,
 
 api_result reset_cache_of_client(api_server& api, const api_request& request) {
   const auto client =
-    api.run(request, client_lookup(api.node(), request.parameter("clientid")));
+    api.run(request, ops::show_client{.id = request.parameter("clientid"),
+                                      .skips_backlog = true});
   return client ? of_acl<&handlers::reset_cache>(api, request)
                 : to_api(client.error(), "CLIENTID_NOT_FOUND");
 }
@@ -117,10 +117,12 @@ constexpr api_field settings_body = object(settings_fields);
 constexpr api_outcome invalid{400, "The settings are invalid, or the chain "
                                    "already has this type (ALREADY_EXISTS)"};
 constexpr api_outcome missing{404, "The chain has no such link"};
-constexpr api_outcome too_old{409, "The cluster version is below 7"};
-constexpr api_outcome fixed{409,
-                            "It is built in or defined in the configuration "
-                            "file, or the cluster version is below 7"};
+constexpr api_outcome conflicting{
+  409,
+  "Another change came first, or a setting needs the upgrade to be finalized"};
+constexpr api_outcome fixed{
+  409, "It is built in or defined in the configuration "
+       "file, or a setting needs the upgrade to be finalized"};
 constexpr api_outcome in_force{204, "The change is in force"};
 constexpr api_outcome authenticators[] = {
   {200,
@@ -133,11 +135,11 @@ constexpr api_outcome authenticator_created[] = {
   {200, "It was added at the end, even if its server does not answer yet",
    definition},
   invalid,
-  too_old};
+  conflicting};
 constexpr api_outcome source_created[] = {
   {204, "It was added at the end, even if its server does not answer yet"},
   invalid,
-  too_old};
+  conflicting};
 constexpr api_outcome shown[] = {{200, "The settings", definition}, missing};
 constexpr api_outcome replaced[] = {
   in_force, {400, "The settings are invalid"}, missing, fixed};
@@ -146,8 +148,7 @@ constexpr api_outcome moved[] = {
   in_force,
   {400, "The position is invalid"},
   missing,
-  {409, "The move would reorder the links of the configuration file, or the "
-        "cluster version is below 7"}};
+  {409, "The move would reorder the links of the configuration file"}};
 constexpr api_outcome tested[] = {
   {204, "This node could use the back end"},
   {400, "The settings are invalid, or the test has failed (TEST_FAILED)"}};
@@ -164,7 +165,7 @@ constexpr api_outcome settings_shown[] = {
 constexpr api_outcome settings_changed[] = {
   {200, "The settings that are in force", settings_body},
   {400, "A read-only setting has another value"},
-  too_old};
+  conflicting};
 
 constexpr api_call lenient_route(api_method method, std::string_view path,
                                  std::string_view summary, api_patient answer,

@@ -143,7 +143,7 @@ constexpr api_outcome changed[] = {
   {400, "A value is invalid on a node, or only the file can change it. Nothing "
         "was changed."},
   {404, "There is no such section."},
-  {409, "The cluster version is too old, or another change came first."},
+  {409, "Another change came first."},
   {500, "The change is stored, but a node cannot apply it."}};
 constexpr api_field parameters[] = {
   text("node", "The node to ask; by default the one that answers"),

@@ -96,16 +96,13 @@ constexpr api_field named[] = {id_field};
 constexpr api_field deletion_parameters[] = {id_field,
                                              registry_input::version_field};
 
-using registry_input::not_finalized;
 constexpr api_outcome no_group{404, "The group does not exist"};
 constexpr api_outcome listed[] = {
-  {200, "The groups, by path", page_of(group_fields)}, no_group, not_finalized};
+  {200, "The groups, by path", page_of(group_fields)}, no_group};
 constexpr api_outcome made[] = {
   {201, "The new group", group},
-  {409, "The path is taken, its root is another tenant's, or the upgrade of "
-        "the cluster is not finalized"}};
-constexpr api_outcome shown[] = {
-  {200, "The group", group}, no_group, not_finalized};
+  {409, "The path is taken, or its root is another tenant's"}};
+constexpr api_outcome shown[] = {{200, "The group", group}, no_group};
 constexpr api_outcome changed[] = {
   {200, "The group", group},
   no_group,

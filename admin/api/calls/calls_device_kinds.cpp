@@ -149,15 +149,12 @@ constexpr api_field named[] = {name_field};
 constexpr api_field deletion_parameters[] = {name_field,
                                              registry_input::version_field};
 
-using registry_input::not_finalized;
 constexpr api_outcome no_kind{404, "The kind does not exist"};
 constexpr api_outcome listed[] = {
-  {200, "The kinds, by name", page_of(view_fields)}, not_finalized};
-constexpr api_outcome made[] = {
-  {201, "The new kind", view},
-  {409, "The name is taken, or the upgrade of the cluster is not finalized"}};
-constexpr api_outcome shown[] = {
-  {200, "The kind", view}, no_kind, not_finalized};
+  {200, "The kinds, by name", page_of(view_fields)}};
+constexpr api_outcome made[] = {{201, "The new kind", view},
+                                {409, "The name is taken"}};
+constexpr api_outcome shown[] = {{200, "The kind", view}, no_kind};
 constexpr api_outcome changed[] = {
   {200, "The kind; its ACL rules also apply to connected devices", view},
   no_kind,

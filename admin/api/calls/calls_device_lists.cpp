@@ -12,7 +12,6 @@
 #include "admin/operations/devices/device_lists.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_services.hpp"
-#include "base/features/version_8.hpp"
 #include "base/table_text.hpp"
 #include "devices/catalog.hpp"
 
@@ -149,15 +148,6 @@ api_result import_csv(api_server& api, const api_request& request) {
   return response;
 }
 
-/// Nodes with the previous program do not know these operations.
-node_rows ask_about_imports(api_server& api, const api_request& request,
-                            const operation& what) {
-  const auto usable =
-    actors::require_feature(api.node().shared(), base::features::devices);
-  return usable ? ask_all(api, request, what)
-                : node_rows{.failure = usable.error()};
-}
-
 /// Runs `what` on the node that has the import, and returns its row.
 operation_result on_import(api_server& api, const api_request& request,
                            const operation& what) {
@@ -168,7 +158,7 @@ operation_result on_import(api_server& api, const api_request& request,
     std::any_of(here.begin(), here.end(),
                 [&](const auto& one) { return one->id() == id; })
       ? ask_node_or_all(api, request, what, api.node().options().name)
-      : ask_about_imports(api, request, what);
+      : ask_all(api, request, what);
   if (found.failure)
     return *found.failure;
   if (found.rows.empty())
@@ -178,8 +168,8 @@ operation_result on_import(api_server& api, const api_request& request,
 }
 
 api_result list_imports(api_server& api, const api_request& request) {
-  auto all = ask_about_imports(api, request,
-                               ops::list_device_imports{request.who.tenant});
+  auto all =
+    ask_all(api, request, ops::list_device_imports{request.who.tenant});
   std::stable_sort(all.rows.begin(), all.rows.end(),
                    [](const auto& a, const auto& b) {
                      return server::text_in(a.as_object(), "started_at")
@@ -297,36 +287,30 @@ constexpr api_field import_fields[] = {
   text("started_at", "When it started, in RFC 3339").must(),
   text("finished_at", "When it ended, in RFC 3339").or_null().must()};
 
-using registry_input::not_finalized;
 constexpr api_outcome bad_filter{
   400, "The group or kind does not exist, or a parameter is not valid"};
 constexpr api_outcome no_import{404, "No running node has such an import"};
 constexpr api_outcome listed[] = {
   {200, "The devices that were found within about a second",
    object(page_fields)},
-  bad_filter,
-  not_finalized};
-constexpr api_outcome counted[] = {
-  {200, "The counts", object(tree_fields)}, bad_filter, not_finalized};
+  bad_filter};
+constexpr api_outcome counted[] = {{200, "The counts", object(tree_fields)},
+                                   bad_filter};
 constexpr api_outcome exported[] = {
   api_outcome{200, "A CSV file in UTF-8, without secrets"}.sent_as("text/csv"),
-  bad_filter, not_finalized};
+  bad_filter};
 constexpr api_outcome imported[] = {
   {200, "The import has ended; see state and failed", object(import_fields)},
   {202, "The import has started", object(import_fields)},
   {400, "The file is too large, or its encoding or header is not valid"},
-  not_finalized,
   {503, "The node runs too many imports"}};
 constexpr api_outcome imports_listed[] = {
   {200, "Up to 20 recent imports of each node, newest first",
-   page_of(import_fields)},
-  not_finalized};
+   page_of(import_fields)}};
 constexpr api_outcome import_shown[] = {
-  {200, "The import", object(import_fields)}, no_import, not_finalized};
+  {200, "The import", object(import_fields)}, no_import};
 constexpr api_outcome import_canceled[] = {
-  {204, "The import ends soon. The rows that it has written stay"},
-  no_import,
-  not_finalized};
+  {204, "The import ends soon. The rows that it has written stay"}, no_import};
 
 constexpr api_call calls[] = {
   {.method = api_method::get,

@@ -5,7 +5,6 @@
 #include "admin/api/api_audit.hpp"
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
-#include "admin/api/calls/client_lookup.hpp"
 #include "admin/api/device_asker.hpp"
 #include "admin/api/tenant_topics.hpp"
 #include "admin/operations/audit/audit_log.hpp"
@@ -117,8 +116,9 @@ std::optional<api_result> mount_question(api_server& api, api_request& request,
 /// Whether the client can be told where to answer.
 std::optional<api_result> look_for(api_server& api, api_request& request) {
   const auto said =
-    api.run(request, client_lookup(api.node(), request.parameter("clientid"),
-                                   request.who.tenant));
+    api.run(request, ops::show_client{.id = request.parameter("clientid"),
+                                      .tenant = request.who.tenant,
+                                      .skips_backlog = true});
   if (!said)
     return to_api(said.error(), "CLIENTID_NOT_FOUND");
   const auto& its = said->as_object();

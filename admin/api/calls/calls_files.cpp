@@ -97,26 +97,23 @@ constexpr api_field file_fields[] = {
   text("created_at", "When the upload was completed").must()};
 
 constexpr api_outcome no_file{404, "The file does not exist"};
-constexpr api_outcome not_finalized{
-  409, "The upgrade of the cluster is not finalized"};
 constexpr api_outcome listed[] = {
-  {200, "The files, by name", page_of(file_fields)}, not_finalized};
-constexpr api_outcome described[] = {
-  {200, "The file", object(file_fields)}, no_file, not_finalized};
+  {200, "The files, by name", page_of(file_fields)}};
+constexpr api_outcome described[] = {{200, "The file", object(file_fields)},
+                                     no_file};
 constexpr api_outcome uploaded[] = {
   {201, "All parts of the file are committed", object(file_fields)},
   {400, "The name is invalid, or the file is empty, incomplete, too large, or "
         "has another digest"},
-  {409, "The name is taken, a job refers to the file that would be replaced, "
-        "or the upgrade of the cluster is not finalized"}};
+  {409,
+   "The name is taken, or a job refers to the file that would be replaced"}};
 constexpr api_outcome downloaded[] = {
   api_outcome{200, "The bytes of the file"}.sent_as("application/octet-stream"),
-  no_file, not_finalized};
+  no_file};
 constexpr api_outcome deleted[] = {
   {204, "The file is gone, and its URLs no longer work"},
   no_file,
-  {409, "A job that has not ended refers to the file, or the upgrade of the "
-        "cluster is not finalized"}};
+  {409, "A job that has not ended refers to the file"}};
 
 constexpr api_call calls[] = {
   {.method = api_method::get,

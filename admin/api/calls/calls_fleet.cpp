@@ -202,11 +202,9 @@ constexpr api_outcome no_tenant{404, "The tenant does not exist"};
 constexpr api_outcome summarized[] = {
   {200, "The counts of a large fleet can be ten seconds old",
    object(summary_fields)},
-  no_tenant,
-  registry_input::not_finalized};
+  no_tenant};
 constexpr api_outcome searched[] = {{200, "The matches", object(search_fields)},
-                                    no_tenant,
-                                    registry_input::not_finalized};
+                                    no_tenant};
 constexpr api_outcome measured[] = {
   {200, "The backlogs", object(backlog_fields)}};
 

@@ -7,10 +7,8 @@
 #include "admin/api/all_nodes.hpp"
 #include "admin/api/calls/calls.hpp"
 #include "admin/operations/clients/groups.hpp"
-#include "admin/operations/clients/subscriptions.hpp"
 #include "admin/operations/node/node_reports.hpp"
 #include "admin/operations/node/troubles.hpp"
-#include "base/features/groups.hpp"
 #include "server/text/json_fields.hpp"
 
 #include <boost/json.hpp>
@@ -96,20 +94,6 @@ std::pair<std::string, std::string> parts_of(const std::string& whole) {
   return {whole.substr(begin, end - begin), whole.substr(end + 1)};
 }
 
-/// Nodes of the previous release do not list their members, but count them.
-std::map<std::string, std::uint64_t>
-count_on_older_nodes(api_server& api, const api_request& request) {
-  std::map<std::string, std::uint64_t> counts;
-  if (actors::has_feature(api.node().shared(), base::features::group_counts))
-    return counts;
-  const auto live =
-    ask_all(api, request, ops::list_topics{"$share/", list_rows_max, false});
-  for (const auto& one : live.rows)
-    counts[server::text_in(one.as_object(), "topic")] +=
-      server::number_in(one.as_object(), "subscribers");
-  return counts;
-}
-
 /// A client of the head office may have joined a tenant's group.
 void keep_members_of(const std::string& tenant, json::array& members) {
   members.erase(std::remove_if(members.begin(), members.end(),
@@ -129,7 +113,6 @@ api_result list_groups(api_server& api, const api_request& request) {
   auto groups = api.run(request, ops::list_groups{});
   if (!groups)
     return to_api(groups.error());
-  auto counts = count_on_older_nodes(api, request);
   node_rows all;
   list_part part;
   for (auto& one : groups->as_array()) {
@@ -146,10 +129,8 @@ api_result list_groups(api_server& api, const api_request& request) {
       actors::group_as_seen_by(tenant, parts.first, parts.second);
     row["group"] = name.first;
     row["topic"] = name.second;
-    const auto consumers =
-      std::max(server::number_in(row, "consumers"), counts[whole]);
-    row["consumers"] = consumers;
-    row["members"] = std::max(server::number_in(row, "members"), consumers);
+    row["members"] = std::max(server::number_in(row, "members"),
+                              server::number_in(row, "consumers"));
     if (row.contains("missing") && all.missing.empty())
       for (const auto& node : row["missing"].as_array())
         all.missing.emplace_back(json::object{}).as_object()["node"] = node;

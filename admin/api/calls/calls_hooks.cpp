@@ -222,8 +222,7 @@ constexpr api_outcome no_server{404, "There is no such hook server"};
 constexpr api_outcome unusable{
   400, "The settings are invalid, the name is taken (ALREADY_EXISTS), or a new "
        "address does not answer (TEST_FAILED)"};
-constexpr api_outcome unchangeable{
-  409, "The configuration file defines it, or the cluster version is too low"};
+constexpr api_outcome unchangeable{409, "The configuration file defines it"};
 constexpr api_outcome one_server{200, "The hook server with its settings",
                                  object(server_fields)};
 constexpr api_outcome servers_listed[] = {
@@ -231,7 +230,7 @@ constexpr api_outcome servers_listed[] = {
    object(server_fields).many()}};
 constexpr api_outcome server_shown[] = {one_server, no_server};
 constexpr api_outcome server_created[] = {
-  one_server, unusable, {409, "The cluster version is too low"}};
+  one_server, unusable, {409, "Another change came first"}};
 constexpr api_outcome server_replaced[] = {one_server, unusable, no_server,
                                            unchangeable};
 constexpr api_outcome server_deleted[] = {

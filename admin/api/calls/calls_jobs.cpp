@@ -442,8 +442,7 @@ constexpr api_field attempt_fields[] = {
   text("ended_at", "When the attempt failed").must()};
 constexpr api_field execution_fields[] = {
   text("job_id", "The ID of the job").must(),
-  text("job_namespace", "The job's tenant, if it has one and was created at "
-                        "cluster version 9 or later"),
+  text("job_namespace", "The job's tenant, if the execution records one"),
   text("device", "The name of the device").must(),
   text("status", "The status").one_of(execution_statuses).must(),
   integer("stage", "The stage that has queued it, counted from 1").must(),
@@ -517,8 +516,7 @@ constexpr api_outcome created[] = {
   {201, "The job, which begins at once unless it needs an approval",
    object(shown_job_fields)},
   {400, "The job is invalid, names something unknown, or exceeds a limit"},
-  {409, "The ID is taken, files have no URL, or the upgrade of the cluster is "
-        "not finalized"}};
+  {409, "The ID is taken, or files have no URL"}};
 constexpr api_outcome listed[] = {
   {200, "The jobs without their documents, the newest first",
    page_of(shown_job_fields)}};
@@ -541,9 +539,7 @@ constexpr api_outcome controlled[] = {
 constexpr api_outcome preview_shown{
   200, "The devices of the target and stages now", object(preview_fields)};
 constexpr api_outcome previewed[] = {
-  preview_shown,
-  {400, "The target is invalid, or names something unknown"},
-  registry_input::not_finalized};
+  preview_shown, {400, "The target is invalid, or names something unknown"}};
 constexpr api_outcome job_previewed[] = {preview_shown, no_job};
 constexpr api_outcome approved[] = {
   job_shown,
@@ -564,8 +560,7 @@ constexpr api_outcome rule_changed[] = {
   {200, "The rule. A looser limit is a proposal until a second person sends it",
    object(rule_fields)},
   {403, "An API key has asked for a looser limit"},
-  no_rule_owner,
-  registry_input::not_finalized};
+  no_rule_owner};
 constexpr api_outcome advanced[] = {
   job_shown,
   job_proposed,

@@ -216,14 +216,7 @@ api_result create_listener(api_server& api, const api_request& request) {
       400, no_listener,
       "type has to be tcp, ssl, ws, wss or unix, and name has 1 to 64 "
       "lower-case letters, digits, - and single _");
-  auto values = settings_in(*body);
-  // A copy of a listener has these defaults, which older nodes do not know.
-  const json::object defaults{
-    {"namespace", ""}, {"zone", "default"}, {"ssl_options.national", false}};
-  for (const auto& setting : defaults)
-    if (const auto* given = values.if_contains(setting.key());
-        given != nullptr && *given == setting.value())
-      values.erase(setting.key());
+  const auto values = settings_in(*body);
   auto no = change_settings(
     api, request,
     [&](server::broker& of, server::changed_settings& all) -> refusal {

@@ -10,7 +10,6 @@
 #include "admin/operations/node/cluster_history.hpp"
 #include "admin/operations/node/node_reports.hpp"
 #include "admin/operations/node/sampler.hpp"
-#include "base/features/version_9.hpp"
 #include "base/wall_time.hpp"
 #include "server/broker.hpp"
 #include "server/monitoring/alarm_history.hpp"
@@ -252,17 +251,11 @@ api_result sessions_count(api_server& api, const api_request& request) {
   return all;
 }
 
-/// Whether each node has the ended alarms of all nodes.
-bool shares_alarm_history(api_server& api) {
-  return actors::has_feature(api.node().shared(),
-                             base::features::stored_alarms);
-}
-
 api_result list_alarms(api_server& api, const api_request& request) {
   const ops::list_alarms list{request.parameter("activated") == "false"};
-  const bool is_local = list.history && shares_alarm_history(api);
+  // Each node has the ended alarms of all nodes.
   auto all = ask_node_or_all(api, request, list,
-                             is_local ? api.node().options().name : "");
+                             list.history ? api.node().options().name : "");
   for (auto& row : all.rows) {
     auto& x = row.as_object();
     const auto from = base::read_time(server::text_in(x, "activate_at"));
@@ -273,14 +266,10 @@ api_result list_alarms(api_server& api, const api_request& request) {
   return page_of_all(std::move(all), request);
 }
 
-api_result forget_alarms(api_server& api, const api_request& request) {
-  if (shares_alarm_history(api))
-    return server::clear_ended_alarms(api.node().shared(), base::wall_ms())
-             ? api_result::nothing()
-             : to_api(ops::no_majority());
-  auto said = ask_all(api, request, ops::clear_alarm_history{});
-  return said.failure ? to_api(*said.failure)
-                      : naming_missing(api_result::nothing(), said);
+api_result forget_alarms(api_server& api, const api_request& /*request*/) {
+  return server::clear_ended_alarms(api.node().shared(), base::wall_ms())
+           ? api_result::nothing()
+           : to_api(ops::no_majority());
 }
 
 api_result end_alarm(api_server& api, const api_request& request) {

@@ -179,8 +179,7 @@ constexpr api_outcome confirmed[] = {
   {200, "The user, who counts as nobody else", object(user_fields)},
   {403, "The caller and the user count as a common person"},
   unknown_user,
-  {409, "The user has no code or another one, or the upgrade of the cluster is "
-        "not finalized"}};
+  {409, "The user has no code or another one"}};
 constexpr api_outcome unlocked[] = {{204, "The user can log in again"},
                                     unknown_user};
 constexpr api_outcome mfa_reset[] = {

@@ -137,8 +137,8 @@ constexpr api_field split_body = object(split_request);
 
 constexpr api_outcome split_refused{
   409, "There are several shards, a node is missing or lacks disk space, "
-       "replicas are moving, an action has parked records, a member of a "
-       "hashing group hangs, or the upgrade is not finalized"};
+       "replicas are moving, an action has parked records, or a member of a "
+       "hashing group hangs"};
 constexpr api_outcome split_shown[] = {
   {200, "The shards and topic keys", object(split_fields)}};
 constexpr api_outcome split_previewed[] = {
@@ -157,13 +157,12 @@ constexpr api_outcome shown[] = {
 constexpr api_outcome changed[] = {
   {200, "The moves begin", object(reply_fields)},
   {400, "The number is not 0, 3, 5 or 7"},
-  {409, "There are too few storing nodes, the upgrade is not finalized, or "
-        "this is a single node"},
+  {409, "There are too few storing nodes, or this is a single node"},
   {503, "This node does not reach a majority"}};
 constexpr api_outcome ranked[] = {
   {200, "Leadership begins to move", object(zones_reply_fields)},
   {400, "A zone is empty, listed twice, or has no storing node"},
-  {409, "The upgrade is not finalized, or this is a single node"},
+  {409, "This is a single node"},
   {503, "This node does not reach a majority"}};
 
 constexpr api_call calls[] = {

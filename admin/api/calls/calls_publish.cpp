@@ -127,8 +127,6 @@ void publish(api_server& api, api_request&& request, const http_reply& to) {
 constexpr api_outcome over_rate{
   429, "The caller's tenant has exceeded its rates, so nothing was published. "
        "The header Retry-After has the seconds to wait."};
-constexpr api_outcome not_finalized{
-  409, "Receipts and idempotency keys need a finalized upgrade."};
 constexpr api_outcome one[] = {
   {200,
    "The message matched at least one subscription. At QoS 1 and 2 it is as "
@@ -138,7 +136,6 @@ constexpr api_outcome one[] = {
   {202, "The message was accepted and matched no subscription.",
    object(accepted_fields)},
   {400, "The message is invalid.", object(reason_fields)},
-  not_finalized,
   {422,
    "A schema validation or a hook has refused the message (VALIDATION_FAILED), "
    "or the "
@@ -155,7 +152,6 @@ constexpr api_outcome many[] = {
   {202, "Some messages matched no subscription.", object(result_fields).many()},
   {400, "One message is invalid, so none was published.",
    object(reason_fields)},
-  not_finalized,
   {422,
    "Some messages were not published, because a schema validation has refused "
    "them, or because they differ from those of an earlier request with this "

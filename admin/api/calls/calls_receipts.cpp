@@ -58,17 +58,14 @@ api_result list(api_server& api, const api_request& request) {
                                 request.parameter("cursor"), request.limit()}));
 }
 
-constexpr api_outcome not_finalized{409, "The upgrade is not finalized."};
 constexpr api_outcome shown[] = {
   {200, "The receipt.", object(receipt_fields)},
   {400, "The id is not that of a message."},
   {404, "The message has no receipt, the retention has passed, or the "
-        "receipt is outside the caller's tenant or topics."},
-  not_finalized};
+        "receipt is outside the caller's tenant or topics."}};
 constexpr api_outcome listed[] = {
   {200, "The receipts, the newest first.", page_of(receipt_fields)},
-  {400, "The client ID or the cursor is invalid."},
-  not_finalized};
+  {400, "The client ID or the cursor is invalid."}};
 
 constexpr api_call calls[] = {
   {.method = api_method::get,

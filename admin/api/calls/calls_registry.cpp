@@ -136,15 +136,13 @@ constexpr api_field deletion_parameters[] = {name_field,
 constexpr api_field credential_parameters[] = {
   name_field, text("id", "The ID of the credential")};
 
-using registry_input::not_finalized;
 constexpr api_field shown_device = object(device_view_fields);
 constexpr api_outcome no_device{404, "The device does not exist"};
 constexpr api_outcome stale{409, "The version is not the current one"};
 constexpr api_outcome made[] = {
   {201, "The new device. Its secret is shown only here", shown_device},
-  {409, "The name is taken, or the upgrade of the cluster is not finalized"}};
-constexpr api_outcome shown[] = {
-  {200, "The device", shown_device}, no_device, not_finalized};
+  {409, "The name is taken"}};
+constexpr api_outcome shown[] = {{200, "The device", shown_device}, no_device};
 constexpr api_outcome changed[] = {
   {200,
    "The device. It is disconnected if it is disabled, or has another kind or "

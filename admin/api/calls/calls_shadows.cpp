@@ -104,9 +104,8 @@ api_result list(api_server& api, const api_request& request) {
 
 constexpr api_outcome missing{404, "There is no such device or shadow.",
                               object(refusal_fields)};
-constexpr api_outcome conflicting{
-  409, "The shadow has another version, or the upgrade is not finalized.",
-  object(refusal_fields)};
+constexpr api_outcome conflicting{409, "The shadow has another version.",
+                                  object(refusal_fields)};
 constexpr api_outcome throttled{
   429, "The request exceeds devices.request_rate.", object(refusal_fields)};
 constexpr api_outcome shown[] = {{200, "The shadow.", object(document_fields)},

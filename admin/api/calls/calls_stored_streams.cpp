@@ -188,27 +188,24 @@ constexpr api_outcome made[] = {
   {400, "A field is invalid, the name is taken, or the limit exceeds the room "
         "that is left for streams"},
   no_owner,
-  {409, "The upgrade of the cluster is not finalized, or the node has no "
-        "storage"}};
+  {409, "The node has no storage, or a stream without a limit needs the "
+        "upgrade to be finalized"}};
 constexpr api_outcome described[] = {{200, "The stream", object(stream_fields)},
-                                     no_stream,
-                                     registry_input::not_finalized};
+                                     no_stream};
 constexpr api_outcome changed[] = {
   {200, "The changed stream", object(stream_fields)},
   {400, "A field is invalid, or the limit exceeds the room that is left for "
         "streams"},
   no_stream,
-  registry_input::not_finalized};
+  {409, "A stream without a limit needs the upgrade to be finalized"}};
 constexpr api_outcome deleted[] = {
   {204, "The stream and its messages are gone, and its MQTT readers are "
         "disconnected"},
-  no_stream,
-  registry_input::not_finalized};
+  no_stream};
 constexpr api_outcome replayed[] = {
   {200, "A page of messages", object(page_fields)},
   {400, "A time, the filter or the cursor is invalid"},
-  no_stream,
-  registry_input::not_finalized};
+  no_stream};
 
 constexpr api_call calls[] = {
   {.method = api_method::get,

@@ -6,12 +6,10 @@
 #include "actors/tenants/group_names.hpp"
 #include "admin/api/all_nodes.hpp"
 #include "admin/api/calls/calls.hpp"
-#include "admin/api/calls/client_lookup.hpp"
 #include "admin/api/sorted_page.hpp"
 #include "admin/api/tenant_topics.hpp"
 #include "admin/operations/clients/clients.hpp"
 #include "admin/operations/clients/subscriptions.hpp"
-#include "base/features/lists.hpp"
 #include "base/secrets.hpp"
 #include "server/text/json_fields.hpp"
 #include "server/text/text.hpp"
@@ -69,30 +67,6 @@ constexpr api_field topic_parameters[] = {
   text("node", "Only topic filters with subscribers on this node"),
   list_cursor_parameter};
 
-bool can_page(api_server& api) {
-  return actors::has_feature(api.node().shared(), base::features::list_pages);
-}
-
-/// Does the part of a list's work that a node of the last release cannot do.
-/// @param keeps  is a condition on a row.
-template <class Keeps>
-void cut_whole_list(json::value& list, const std::string& here,
-                    const std::string& after, std::size_t limit,
-                    const Keeps& keeps) {
-  json::array rows;
-  auto& meta = list.at("meta").as_object();
-  std::size_t count = 0;
-  for (auto& row : list.at("data").as_array())
-    if (keeps(row.as_object())) {
-      ++count;
-      if (row_key(row, here) > after)
-        rows.push_back(std::move(row));
-    }
-  meta["count"] = count;
-  meta["limit"] = limit;
-  list.at("data") = std::move(rows);
-}
-
 /// Translates the filters, and drops those that the tenant cannot name.
 base::result<list_part> for_caller(base::result<list_part> part,
                                    const api_caller& caller) {
@@ -135,34 +109,8 @@ base::result<list_part> read_subscriptions(api_server& api,
   auto query = subscription_query(request);
   query.limit = part_size(request, limit);
   query.cursor = base::to_hex(after);
-  const ops::list_subscriptions older{query.client, query.topic, query.match,
-                                      list_rows_max, query.tenant};
-  const auto& here = api.node().options().name;
-  const auto keeps = [&query](const json::object& row) {
-    return (!query.qos || row.at("qos") == *query.qos)
-           && (!query.durable
-               || *query.durable == (server::text_in(row, "durable") == "true"))
-           && (query.share_name.empty()
-               || server::text_in(row, "topic")
-                    .starts_with("$share/" + query.share_name + '/'));
-  };
   node_rows about;
-  const bool is_old_query = after.empty() && !query.qos && !query.durable
-                            && query.share_name.empty() && query.within.empty()
-                            && query.only_node.empty();
-  auto part =
-    can_page(api) || is_old_query
-      ? ask_for_part(api, request, query, query, {}, about)
-      : ask_for_part(
-          api, request, query, older,
-          [&](json::value& list, const std::string& node) {
-            cut_whole_list(
-              list, here, after, query.limit, [&](const auto& row) {
-                return keeps(row)
-                       && (query.only_node.empty() || node == query.only_node);
-              });
-          },
-          about);
+  auto part = ask_for_part(api, request, query, about);
   if (!part && part.error().kind == base::error_kind::not_found)
     return list_part{.missing = about.missing}; // no such client: it has none
   return for_caller(std::move(part), request.who);
@@ -176,8 +124,9 @@ api_result list_subscriptions(api_server& api, const api_request& request) {
 
 api_result list_of_client(api_server& api, const api_request& request) {
   auto said =
-    api.run(request, client_lookup(api.node(), request.parameter("clientid"),
-                                   request.who.tenant));
+    api.run(request, ops::show_client{.id = request.parameter("clientid"),
+                                      .tenant = request.who.tenant,
+                                      .skips_backlog = true});
   if (!said)
     return to_api(said.error(), "CLIENTID_NOT_FOUND");
   auto& client = said->as_object();
@@ -203,22 +152,7 @@ base::result<list_part> read_topics(api_server& api, const api_request& request,
     .cursor = base::to_hex(after),
     .topic = mounted_filter(request.who, request.parameter("topic")),
     .only_node = request.parameter("node")};
-  if (can_page(api)
-      || (after.empty() && query.topic.empty() && query.only_node.empty()))
-    return for_caller(ask_for_part(api, request, query, query, {}, about),
-                      request.who);
-  const ops::list_topics older{query.topic, list_rows_max, true, query.tenant};
-  const auto cut = [&](json::value& list, const std::string& node) {
-    cut_whole_list(list, api.node().options().name, after, query.limit,
-                   [&](const json::object& row) {
-                     return (query.topic.empty()
-                             || server::text_in(row, "topic") == query.topic)
-                            && (query.only_node.empty()
-                                || node == query.only_node);
-                   });
-  };
-  return for_caller(ask_for_part(api, request, query, older, cut, about),
-                    request.who);
+  return for_caller(ask_for_part(api, request, query, about), request.who);
 }
 
 /// A filter's first row is that of the answering node, and has the offline

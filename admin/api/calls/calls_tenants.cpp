@@ -185,8 +185,7 @@ constexpr api_outcome listed[] = {
 constexpr api_outcome created[] = {
   {204, "The tenant was created, without limits"},
   {400, "The name is invalid or taken"},
-  {409, "The upgrade of the cluster is not finalized, or the deletion of an "
-        "earlier tenant with this name is not complete"}};
+  {409, "The deletion of an earlier tenant with this name is not complete"}};
 constexpr api_outcome deleted[] = {
   {204, "The tenant is gone, with its sessions, messages, users and keys"},
   no_tenant,

@@ -40,8 +40,7 @@ constexpr api_field timeline_fields[] = {
 
 constexpr api_outcome listed[] = {
   {200, "The timeline", object(timeline_fields)},
-  {404, "The device does not exist"},
-  {409, "The upgrade is not finalized"}};
+  {404, "The device does not exist"}};
 
 api_result list(api_server& api, const api_request& request) {
   std::string events;

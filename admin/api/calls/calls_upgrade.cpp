@@ -110,7 +110,7 @@ constexpr api_outcome verification_shown[] = {
   {200, "The progress and the last result", object(verification_fields)}};
 constexpr api_outcome verification_started[] = {
   {202, "The verification has started", object(verification_fields)},
-  {409, "The upgrade is not finalized, or this is a single node"},
+  {409, "This is a single node"},
   {503, "This node does not reach a majority"}};
 
 constexpr api_call calls[] = {

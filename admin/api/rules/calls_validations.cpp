@@ -79,8 +79,7 @@ constexpr api_outcome listed[] = {
 constexpr api_outcome created[] = {
   {201, "The validation is in force", view},
   {400, "The validation is invalid, a schema is missing or does not fit, or "
-        "the name is in use (ALREADY_EXISTS)"},
-  {409, "The cluster's upgrade is not finalized"}};
+        "the name is in use (ALREADY_EXISTS)"}};
 constexpr api_outcome changed[] = {
   {200, "The new validation is in force", view}, unfit, none, of_file};
 constexpr api_outcome shown[] = {{200, "The validation", view}, none};

@@ -7,7 +7,6 @@
 #include "admin/operations/access/totp.hpp"
 #include "admin/operations/access/users.hpp"
 #include "admin/operations/errors.hpp"
-#include "base/features/version_7.hpp"
 #include "base/secrets.hpp"
 #include "base/wall_time.hpp"
 
@@ -68,7 +67,7 @@ check_directory_role(actors::node& node,
                        "your groups give you a role in the tenant "
                          + ops::in_quotes(role->tenant)
                          + ", which does not exist"};
-  return check_role_is_known(node, role->role);
+  return {};
 }
 
 } // namespace
@@ -119,8 +118,7 @@ login_result login_attempt::with_password(std::string_view password,
   if (user == nullptr)
     return result;
   // A password of unknown age begins its lifetime now.
-  if (user->password_set_ms == 0 && policy_.password_lifetime.count() > 0
-      && actors::has_feature(node_.shared(), base::features::operator_logins)) {
+  if (user->password_set_ms == 0 && policy_.password_lifetime.count() > 0) {
     const auto dated = change_checked_user(node_, *user, [](person& stored) {
       stored.password_set_ms = base::wall_ms();
       return base::result<void>{};
@@ -137,10 +135,6 @@ login_result login_attempt::with_directory(const std::string& password,
   const auto typed_name = name_;
   const std::string prefix{person::directory_prefix};
   name_ = prefix + net::drivers::lower_case(typed_name);
-  if (const auto ready = actors::require_feature(
-        node_.shared(), base::features::operator_logins);
-      !ready)
-    return refused_with(ready.error());
   auto locked = find_lock();
   if (locked)
     return std::move(*locked);
@@ -209,10 +203,6 @@ login_result login_attempt::finish(const person& user,
        "the tenant " + ops::in_quotes(user.tenant) + " no longer exists"});
   login_result result = user;
   if (policy_.requires_totp(user)) {
-    if (const auto ready = actors::require_feature(
-          node_.shared(), base::features::operator_logins);
-        !ready)
-      return refused_with(ready.error());
     if (!code.empty())
       result = use_code(user, code);
     else if (user.totp.is_enrolled())

@@ -20,7 +20,6 @@
 #include "admin/operations/messages/streams.hpp"
 #include "admin/operations/node_services.hpp"
 #include "admin/operations/operation_runner.hpp"
-#include "base/features/version_8.hpp"
 #include "base/parallel_loop.hpp"
 #include "devices/topics.hpp"
 #include "protocol/origin.hpp"
@@ -82,8 +81,6 @@ base::result<void> remove_sessions(actors::node& node,
 /// published, and the head office's for the devices that it has now.
 base::result<void> remove_device_messages(actors::node& node,
                                           const std::string& tenant) {
-  if (!actors::has_feature(node.shared(), base::features::devices))
-    return {};
   const auto timed_out = [] {
     return unavailable("the shards with its devices' retained messages have "
                        "not answered in time");

@@ -3,20 +3,12 @@
 #include "actors/node.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "admin/operations/errors.hpp"
-#include "base/features/audit.hpp"
-#include "base/features/version_7.hpp"
 #include "server/access/tenant_records.hpp"
 
 namespace troupe::admin {
 
 bool tenant_exists(actors::record_board& records, const std::string& tenant) {
   return tenant.empty() || server::tenant_configs(records).contains(tenant);
-}
-
-base::result<void> check_role_is_known(actors::node& node, api_role role) {
-  if (role != api_role::auditor)
-    return {};
-  return actors::require_feature(node.shared(), base::features::auditor_role);
 }
 
 base::result<void> check_grant(actors::node& node, const scoped_role& role,
@@ -26,11 +18,7 @@ base::result<void> check_grant(actors::node& node, const scoped_role& role,
                        "you can grant only roles of your own tenant, such as "
                          + role_text(api_role::viewer, manager)};
   if (role.tenant.empty())
-    return check_role_is_known(node, role.role);
-  if (auto ready =
-        actors::require_feature(node.shared(), base::features::tenants);
-      !ready)
-    return ready;
+    return {};
   if (!tenant_exists(node.shared().records, role.tenant))
     return ops::invalid("there is no tenant "
                         + ops::in_quotes(server::shortened(role.tenant, 64))

@@ -26,9 +26,6 @@ inline bool manages(const std::string& manager, const std::string& owner) {
 /// The head office always exists.
 bool tenant_exists(actors::record_board& records, const std::string& tenant);
 
-/// Fails while a node may run a program that does not know the role.
-base::result<void> check_role_is_known(actors::node& node, api_role role);
-
 /// Checks that an administrator of `manager` may grant the role, and that its
 /// tenant exists.
 base::result<void> check_grant(actors::node& node, const scoped_role& role,

@@ -10,8 +10,6 @@
 #include "admin/operations/previews.hpp"
 #include "auth/glob.hpp"
 #include "auth/tenant_name.hpp"
-#include "base/features/version_7.hpp"
-#include "base/features/version_9.hpp"
 #include "server/access/tenant_records.hpp"
 #include "server/broker.hpp"
 #include "server/text/json_fields.hpp"
@@ -28,8 +26,7 @@ namespace {
 constexpr std::size_t tenants_max = 1'000;
 
 template <class Request>
-base::result<void> set_limits(const actors::shared_state& node,
-                              server::tenant_config& config,
+base::result<void> set_limits(server::tenant_config& config,
                               const Request& request) {
   config.max_sessions = request.max_sessions.value_or(config.max_sessions);
   config.messages_rate = request.messages_rate.value_or(config.messages_rate);
@@ -38,8 +35,6 @@ base::result<void> set_limits(const actors::shared_state& node,
     request.storage_percent.value_or(config.storage_percent);
   if (const auto limits = config.limits(); !limits)
     return limits.error();
-  if (config.storage_percent != server::tenant_config::by_setting)
-    return actors::require_feature(node, base::features::tenant_shares);
   return {};
 }
 
@@ -90,12 +85,8 @@ operation_result create_tenant::run(const operation_context& context) const {
     return invalid(in_quotes(server::shortened(name, 100))
                    + " is not valid: " + std::string{auth::tenant_name_help});
   server::tenant_config config;
-  if (const auto valid = set_limits(shared, config, *this); !valid)
+  if (const auto valid = set_limits(config, *this); !valid)
     return valid.error();
-  if (const auto usable =
-        actors::require_feature(shared, base::features::tenants);
-      !usable)
-    return usable.error();
   if (server::tenant_deletions(shared.records).contains(name))
     return conflict("the deletion of the earlier tenant " + name
                     + " is not complete; delete it again to complete it");
@@ -124,8 +115,7 @@ std::string create_tenant::log_text() const { return limits_for_log(*this); }
 
 operation_result change_tenant::run(const operation_context& context) const {
   const auto edit = [&](std::optional<server::tenant_config>& config) {
-    return config ? set_limits(context.node.shared(), *config, *this)
-                  : no_such_tenant(name);
+    return config ? set_limits(*config, *this) : no_such_tenant(name);
   };
   const auto changed =
     server::tenant_configs(context.node.shared().records).change(name, edit);

@@ -8,8 +8,6 @@
 #include "admin/operations/errors.hpp"
 #include "admin/operations/operation_table.hpp"
 #include "auth/address.hpp"
-#include "base/features/approvals.hpp"
-#include "base/features/version_7.hpp"
 #include "base/secrets.hpp"
 
 #include <algorithm>
@@ -19,15 +17,6 @@ namespace troupe::admin::ops {
 namespace json = boost::json;
 
 namespace {
-
-/// Leaves out the fields that nodes of an older release would drop.
-person storable_user(actors::node& node, person user) {
-  if (!actors::has_feature(node.shared(), base::features::operator_logins))
-    user.password_set_ms = 0;
-  if (!actors::has_feature(node.shared(), base::features::user_confirmations))
-    user.confirmation_code.clear();
-  return user;
-}
 
 /// The users that an administrator of `manager` may see.
 std::vector<person> users_of(actors::node& node, const std::string& manager) {
@@ -131,10 +120,6 @@ operation_result change_user_mfa::run(const operation_context& context) const {
   if (action != "require" && action != "reset" && action != "disable")
     return invalid("the action has to be require, reset or disable, not "
                    + in_quotes(action));
-  if (const auto ready = actors::require_feature(
-        context.node.shared(), base::features::operator_logins);
-      !ready)
-    return ready.error();
   const auto changed =
     change_user(context.node, name, manager, [&](person& user) {
       if (action != "require") {
@@ -154,10 +139,6 @@ std::string change_user_mfa::log_text() const {
 }
 
 operation_result confirm_user::run(const operation_context& context) const {
-  if (const auto ready = actors::require_feature(
-        context.node.shared(), base::features::user_confirmations);
-      !ready)
-    return ready.error();
   const auto confirm = [this](person& user) -> base::result<void> {
     const auto persons = persons_of(user);
     if (persons.size() == 1)
@@ -213,8 +194,8 @@ std::optional<person> find_user(actors::node& node, const std::string& name) {
 }
 
 base::result<person> add_user(actors::node& node, person user) {
-  const auto stored = person_table(node.shared().records)
-                        .put(user.name, storable_user(node, user), 0);
+  const auto stored =
+    person_table(node.shared().records).put(user.name, user, 0);
   if (actors::is_outdated(stored))
     return base::error{base::error_kind::exists,
                        "there is a user " + in_quotes(user.name)
@@ -233,7 +214,7 @@ base::result<person> change_user(actors::node& node, const std::string& name,
       return no_such_user(name);
     changed = *user;
     auto accepted = change(changed);
-    user = storable_user(node, changed);
+    user = changed;
     return accepted;
   };
   const auto stored = person_table(node.shared().records).change(name, edit);

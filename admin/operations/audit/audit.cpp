@@ -8,7 +8,6 @@
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_services.hpp"
 #include "admin/operations/operation_table.hpp"
-#include "base/features/audit.hpp"
 #include "base/secrets.hpp"
 #include "config/text.hpp"
 #include "shard/audit/audit_format.hpp"
@@ -32,10 +31,6 @@ auto ask_chains(const operation_context& context, const Query& query) {
 }
 
 base::result<chain_list> read_chains(const operation_context& context) {
-  if (const auto ready = actors::require_feature(context.node.shared(),
-                                                 base::features::audit_chains);
-      !ready)
-    return ready.error();
   context.services.audit.await_replication();
   auto found = ask_chains(context, shard::audit_query{});
   if (!found)
@@ -143,10 +138,6 @@ show_audit_status::run(const operation_context& context) const {
 }
 
 operation_result set_audit_limits::run(const operation_context& context) const {
-  if (const auto ready = actors::require_feature(context.node.shared(),
-                                                 base::features::audit_chains);
-      !ready)
-    return ready.error();
   const auto record = audit_steps::limits_record(context);
   for (;;) {
     std::uint64_t revision = 0;

@@ -125,7 +125,7 @@ bool audit_cache::read_chain(const shard::audit_chain& chain) {
     for (const auto& message : page->messages)
       if (auto entry = audit_entry::parse(message.payload, {})) {
         const std::lock_guard lock(mutex_);
-        index_.insert_stored(std::move(*entry));
+        index_.insert(std::move(*entry));
       }
   }
   done.sequence = chain.sequence;

@@ -13,8 +13,8 @@
 
 namespace troupe::admin {
 
-/// Before cluster version 10, the entries are records of the cluster metadata
-/// with this prefix. The id follows it.
+/// Old data has entries as records of the cluster metadata with this prefix,
+/// which `audit_log` imports. The id follows it.
 inline constexpr std::string_view audit_records = "api/audit/";
 
 enum class audit_kind : std::uint8_t {

@@ -27,13 +27,11 @@ std::string file_name(std::string_view name) {
 }
 
 /// A rotation during a read must not hide a file, so the newer one comes first.
-std::vector<file_path> existing_files(const file_path& directory,
-                                      bool with_rotated) {
+std::vector<file_path> existing_files(const file_path& directory) {
   std::vector<file_path> files;
   const auto add = [&](std::string_view name) {
     files.push_back(directory / file_name(name));
-    if (with_rotated)
-      files.push_back(directory / (file_name(name) + ".1"));
+    files.push_back(directory / (file_name(name) + ".1"));
   };
   for (const auto name : audit_kind_names)
     add(name);
@@ -158,7 +156,7 @@ void audit_files::begin_encrypting() {
   const std::lock_guard disk_lock(disk_mutex_);
   if (std::exchange(encrypts_, true))
     return;
-  for (const auto& file : audit_disk::existing_files(directory_, true))
+  for (const auto& file : audit_disk::existing_files(directory_))
     try {
       audit_disk::encrypt_if_plain(file, keys_.get());
     } catch (const std::runtime_error& failure) {
@@ -171,9 +169,8 @@ void audit_files::close() {
   write_waiting();
 }
 
-void audit_files::read(bool with_rotated,
-                       const audit_line_handler& on_line) const {
-  for (const auto& file : audit_disk::existing_files(directory_, with_rotated))
+void audit_files::read(const audit_line_handler& on_line) const {
+  for (const auto& file : audit_disk::existing_files(directory_))
     if (const auto done = read_audit_file(file, keys_.get(), on_line); !done)
       on_error_("cannot read the audit log: " + done.error().message);
 }

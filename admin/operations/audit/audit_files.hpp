@@ -47,7 +47,7 @@ public:
   void close();
 
   /// It waits for the disk.
-  void read(bool with_rotated, const audit_line_handler& on_line) const;
+  void read(const audit_line_handler& on_line) const;
   /// Keeps a line for the next `flush`, unless too many wait for that file.
   void add(std::string_view name, std::string_view line);
   /// The result is ready when the lines that were added so far are written.

@@ -21,7 +21,7 @@ namespace troupe::admin::ops {
 namespace {
 namespace audit_listing {
 
-/// Earlier releases listed and counted at most so many entries.
+/// A search counts at most so many matches.
 constexpr std::uint64_t count_max = 30'000;
 constexpr std::uint64_t skip_max = 100'000;
 constexpr std::uint32_t rows_max = 10'000;
@@ -125,9 +125,8 @@ bool is_unknown_tenant(const operation_context& context,
     return false;
   shard::audit_filter filter;
   filter.tenant = tenant;
-  const auto local = context.services.audit.find_local(filter, 1);
-  if (local.count != 0 || local.is_whole_log)
-    return local.count == 0;
+  if (context.services.audit.find_local(filter, 1).count != 0)
+    return false;
   std::map<std::string, std::string> lines;
   return find_stored(node, {filter, 0, 1, 1}, lines) && lines.empty();
 }
@@ -146,25 +145,18 @@ operation_result list_audit::run(const operation_context& context) const {
     std::min(std::uint64_t{page - 1} * limit, audit_listing::skip_max);
   auto local = context.services.audit.find_local(*filter, skip + limit);
   std::map<std::string, std::string> lines; // by rank
-  auto to_skip = skip;
-  std::uint64_t stored = 0;
-  bool is_partial = false;
-  if (!local.is_whole_log) {
-    // The shard skips only what is before the page wherever the local ones are.
-    to_skip = std::min<std::uint64_t>(skip, local.newest.size());
-    const auto counted = audit_listing::find_stored(
-      context.node.shared(),
-      {*filter, skip - to_skip, to_skip + limit, audit_listing::count_max},
-      lines);
-    if (counted)
-      stored = *counted;
-    else if (counted.error().kind == base::error_kind::unavailable
-             && !audit_listing::has_replica(context.node.shared()))
-      is_partial = true;
-    else
-      return counted.error();
-  }
+  // The shard skips only what is before the page wherever the local ones are.
+  auto to_skip = std::min<std::uint64_t>(skip, local.newest.size());
+  const auto counted = audit_listing::find_stored(
+    context.node.shared(),
+    {*filter, skip - to_skip, to_skip + limit, audit_listing::count_max},
+    lines);
+  const bool is_partial = !counted;
+  const std::uint64_t stored = counted ? *counted : 0;
   if (is_partial) {
+    if (counted.error().kind != base::error_kind::unavailable
+        || audit_listing::has_replica(context.node.shared()))
+      return counted.error();
     local = context.services.audit.find_cached(*filter, skip + limit);
     lines.clear();
     to_skip = skip;

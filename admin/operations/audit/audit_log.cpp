@@ -7,7 +7,6 @@
 #include "actors/shards/node_storage.hpp"
 #include "admin/operations/audit/audit_cache.hpp"
 #include "base/background_task.hpp"
-#include "base/features/audit.hpp"
 #include "base/secrets.hpp"
 #include "base/wall_time.hpp"
 #include "protocol/safe_text.hpp"
@@ -120,7 +119,7 @@ void check_audit_sizes(actors::shared_state& node) {
                     });
 }
 
-/// Erases some entries of earlier cluster versions from the metadata.
+/// Erases some imported entries from the metadata.
 /// @returns false if it is to be called again.
 bool erase_audit_records(actors::record_board& records) {
   constexpr std::size_t erased_max = 1'000;
@@ -179,7 +178,6 @@ struct audit_log::inbox {
   bool has_work = true;
   bool have_sizes_changed = false;
   std::size_t waiters = 0; ///< callers that wait for their entries
-  std::vector<actors::record_update> changes;
   base::background_task task;
 };
 
@@ -197,26 +195,7 @@ void audit_log::start(actors::node& node, audit_error_handler on_error) {
   cache_ = std::make_unique<audit_cache>(*shared_);
   auto* const disk = node.storage();
   files_.open(disk != nullptr ? disk->options().keys : nullptr, on_error_);
-  if (actors::has_feature(*shared_, base::features::encrypted_audit_files))
-    files_.begin_encrypting();
-  const actors::text_table records{shared_->records, audit_records};
-  {
-    const std::lock_guard lock(mutex_);
-    for (const auto& record : records.all())
-      if (auto entry = audit_entry::parse(record.value, node_))
-        index_->insert_replicated(std::move(*entry));
-    if (!actors::has_feature(*shared_, base::features::audit_chains))
-      files_.read(false, [this](std::string_view line) {
-        if (auto entry = audit_entry::parse(line, node_))
-          index_->insert_own(std::move(*entry));
-      });
-  }
-  records.watch([to = inbox_](actors::record_update update) {
-    to->wake_after([&] {
-      if (!to->task.stop_token().stop_requested())
-        to->changes.push_back(std::move(update));
-    });
-  });
+  files_.begin_encrypting();
   for (const auto prefix : {shard::audit_mark_prefix, shard::audit_limits_key})
     actors::text_table{shared_->records, prefix}.watch(
       [to = inbox_](const actors::record_update&) {
@@ -249,7 +228,6 @@ void audit_log::add(json::object&& change, audit_kind kind) {
   {
     const std::lock_guard lock(mutex_);
     stamp(kind, change);
-    last_change_id_ = server::text_in(change, "id");
     // The file gets the whole line, however large it is.
     const auto line = json::serialize(change);
     auto entry = audit_entry::parse(line, node_);
@@ -262,15 +240,11 @@ void audit_log::add(json::object&& change, audit_kind kind) {
 }
 
 bool audit_log::await_replication() {
-  const bool has_chains =
-    actors::has_feature(*shared_, base::features::audit_chains);
   inbox_->wake_after([this] { ++inbox_->waiters; });
   std::unique_lock lock(mutex_);
-  const auto id = last_change_id_;
   const auto ticket = sequence_;
   const bool is_done = replicated_.wait_for(lock, std::chrono::seconds{1}, [&] {
-    return index_ && !has_chains ? !index_->is_unreplicated(id)
-                                 : is_imported_ && queue_.has_passed(ticket);
+    return is_imported_ && queue_.has_passed(ticket);
   });
   lock.unlock();
   inbox_->wake_after([this] { --inbox_->waiters; });
@@ -278,9 +252,6 @@ bool audit_log::await_replication() {
 }
 
 void audit_log::note(audit_event event) {
-  if (!event.topics.empty()
-      && !actors::has_feature(*shared_, base::features::audited_bulks))
-    event.topics.clear();
   const std::lock_guard lock(mutex_);
   if (event.kind == audit_kind::command)
     create(event);
@@ -325,9 +296,7 @@ void audit_log::create(const audit_event& event) {
 }
 
 void audit_log::enqueue(std::optional<audit_entry> entry) {
-  if (entry && index_)
-    index_->insert_own(std::move(*entry));
-  else if (!entry || !queue_.add(std::move(entry->item), sequence_))
+  if (!entry || !queue_.add(std::move(entry->item), sequence_))
     ++dropped_;
 }
 
@@ -335,16 +304,10 @@ void audit_log::enqueue(std::optional<audit_entry> entry) {
 
 audit_log::local_matches
 audit_log::find_local(const shard::audit_filter& filter, std::size_t limit) {
-  const bool is_stored =
-    actors::has_feature(*shared_, base::features::audit_chains)
-    && await_replication();
-  if (is_stored)
+  if (await_replication())
     return {};
   const std::lock_guard lock(mutex_);
-  auto found =
-    match_audit_items(index_ ? index_->items() : queue_.items(), filter, limit);
-  found.is_whole_log = index_ != nullptr;
-  return found;
+  return match_audit_items(queue_.items(), filter, limit);
 }
 
 audit_log::local_matches
@@ -369,7 +332,6 @@ audit_log::statistics audit_log::stats() const {
 
 audit_log::clock::duration audit_log::run() {
   constexpr std::size_t gathered_max = 1'000;
-  std::vector<actors::record_update> changes;
   bool checks_sizes = false;
   {
     const std::lock_guard lock(inbox_->mutex);
@@ -380,22 +342,18 @@ audit_log::clock::duration audit_log::run() {
       return *gathers_until_ - now;
     gathers_until_.reset();
     inbox_->has_work = false;
-    changes.swap(inbox_->changes);
     checks_sizes = now >= next_size_check_
                    && std::exchange(inbox_->have_sizes_changed, false);
   }
-  // Only this thread sets `index_`, so it can test it without the mutex.
-  if (index_)
-    replicate_as_records(changes);
-  if (!index_) {
-    cache_->refresh();
-    send_batches();
-  }
+  if (!is_imported_)
+    import_earlier_entries();
+  cache_->refresh();
+  send_batches();
   replicated_.notify_all();
   std::unique_lock lock(mutex_);
   for (const auto& event : throttle_.expire(clock::now()))
     create(event);
-  const bool has_moved_records = is_imported_ && queue_.has_passed(0);
+  const bool has_moved_records = queue_.has_passed(0);
   lock.unlock();
   files_.flush();
   if (has_moved_records && !are_records_erased_)
@@ -412,48 +370,22 @@ audit_log::clock::duration audit_log::run() {
   return std::chrono::seconds{5};
 }
 
-void audit_log::replicate_as_records(
-  const std::vector<actors::record_update>& changes) {
-  for (const auto& change : changes) {
-    const std::lock_guard lock(mutex_);
-    if (!change.value)
-      index_->note_erased(change.name);
-    else if (auto entry = audit_entry::parse(*change.value, node_))
-      index_->insert_replicated(std::move(*entry));
-  }
-  if (actors::has_feature(*shared_, base::features::audit_chains))
-    return import_earlier_entries();
-  const actors::text_table records{shared_->records, audit_records};
-  const std::lock_guard lock(mutex_);
-  for (auto& update : index_->take_proposals(clock::now()))
-    records.propose(update.name, std::move(update.value), update.revision);
-}
-
+/// Queues what earlier processes have left in the files or in the metadata.
 void audit_log::import_earlier_entries() {
-  std::unique_lock lock(mutex_);
-  const auto recent = std::exchange(index_, nullptr);
-  const auto last_own = audit_id({}, sequence_, instance_);
-  lock.unlock();
-
-  static_assert(base::features::encrypted_audit_files.since
-                == base::features::audit_chains.since);
-  files_.begin_encrypting();
   stored_audit_entries is_stored{shared_->records};
   std::vector<shard::audit_item> earlier;
-  files_.read(true, [&](std::string_view line) {
-    auto entry = audit_entry::parse(line, node_);
-    if (!entry || is_stored(entry->item))
-      return;
-    // The queue has the entries that were made since the import began.
-    const std::string_view id = entry->id;
-    if (!id.ends_with(instance_)
-        || id.substr(id.size() - last_own.size()) <= last_own)
+  files_.read([&](std::string_view line) {
+    // The queue has the entries of this process.
+    if (auto entry = audit_entry::parse(line, node_);
+        entry && !entry->id.ends_with(instance_) && !is_stored(entry->item))
       earlier.push_back(std::move(entry->item));
   });
-  for (const auto* item : recent->items())
-    earlier.emplace_back(*item).is_from_record = true;
+  const actors::text_table records{shared_->records, audit_records};
+  for (const auto& record : records.all())
+    if (auto entry = audit_entry::parse(record.value, node_))
+      earlier.emplace_back(std::move(entry->item)).is_from_record = true;
 
-  lock.lock();
+  const std::lock_guard lock(mutex_);
   queue_.add_earlier(std::move(earlier));
   is_imported_ = true;
 }

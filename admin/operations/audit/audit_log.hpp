@@ -2,7 +2,6 @@
 // The audit log: changes, commands, logins, refused requests and consumption.
 
 #include "admin/operations/audit/audit_files.hpp"
-#include "admin/operations/audit/audit_index.hpp"
 #include "admin/operations/audit/audit_queue.hpp"
 #include "admin/operations/audit/audit_throttle.hpp"
 
@@ -55,8 +54,6 @@ public:
   void note(audit_event event);
 
   struct local_matches {
-    /// Before cluster version 10, this node has the whole log in memory.
-    bool is_whole_log = false;
     std::vector<shard::audit_match> newest{};
     std::size_t count = 0;
   };
@@ -85,7 +82,6 @@ private:
 
   // These run on the thread.
   clock::duration run();
-  void replicate_as_records(const std::vector<actors::record_update>& changes);
   void import_earlier_entries();
   void send_batches();
 
@@ -110,11 +106,9 @@ private:
   std::uint64_t sequence_ = 0;
   std::uint64_t dropped_ = 0;
   audit_throttle throttle_;
-  /// Null from cluster version 10 on, when `queue_` takes the entries.
-  std::unique_ptr<audit_index> index_ = std::make_unique<audit_index>();
-  std::string last_change_id_;
   audit_queue queue_;
-  bool is_imported_ = false; ///< `queue_` has got the earlier entries.
+  /// `queue_` has got the earlier entries. Only the thread sets this.
+  bool is_imported_ = false;
 };
 
 /// What was changed, without passwords, secrets and tokens, and cut to a length

@@ -10,7 +10,6 @@
 #include "admin/operations/devices/device_lookups.hpp"
 #include "admin/operations/devices/device_view.hpp"
 #include "admin/operations/errors.hpp"
-#include "base/features/certificates.hpp"
 #include "base/wall_time.hpp"
 #include "devices/credentials.hpp"
 #include "devices/renewal.hpp"
@@ -58,10 +57,6 @@ certificate_renewal::find_entitled_device() const {
 base::result<net::issued_certificate>
 certificate_renewal::obtain(const renewal_ca& ca,
                             const std::stop_token& stop) const {
-  if (const auto usable =
-        actors::require_feature(node_, base::features::device_certificates);
-      !usable)
-    return usable.error();
   const auto device = find_entitled_device();
   if (!device)
     return device.error();
@@ -163,24 +158,20 @@ void certificate_renewal::reject(const base::error& failure) const {
   add_event("rejected", {{"explanation", failure.message}});
   const auto status = devices::renewal_status(failure);
   const bool is_devices_fault = status == 400 || status == 403;
-  if (is_devices_fault
-      || actors::has_feature(node_, base::features::failed_renewals))
-    audit_.note(
-      {.kind = is_devices_fault ? audit_kind::forbidden : audit_kind::failed,
-       .who = "device " + request_.device,
-       .from = request_.address,
-       .method = "MQTT",
-       .path = renewal_audit_path(request_.device),
-       .status = status,
-       .detail = failure.message,
-       .tenant = request_.tenant});
+  audit_.note(
+    {.kind = is_devices_fault ? audit_kind::forbidden : audit_kind::failed,
+     .who = "device " + request_.device,
+     .from = request_.address,
+     .method = "MQTT",
+     .path = renewal_audit_path(request_.device),
+     .status = status,
+     .detail = failure.message,
+     .tenant = request_.tenant});
   request_.answer(devices::renewal_rejected(failure));
 }
 
 void certificate_renewal::add_event(std::string status,
                                     devices::text_map details) const {
-  if (!actors::has_feature(node_, base::features::device_certificates))
-    return;
   std::vector<devices::timeline_note> notes;
   notes.push_back({request_.device,
                    {.kind = devices::timeline_kind::certificate,

@@ -16,7 +16,7 @@ struct list_clients {
   std::string listener{};
   std::size_t limit = 100;
   std::string tenant{};
-  std::string cursor{}; ///< needs `features::list_pages` on other nodes
+  std::string cursor{};
   operation_result run(const operation_context& context) const;
 };
 BOOST_DESCRIBE_STRUCT(list_clients, (),

@@ -8,7 +8,6 @@
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_replies.hpp"
 #include "admin/operations/operation_table.hpp"
-#include "base/features/lists.hpp"
 #include "protocol/topic.hpp"
 
 #include <algorithm>
@@ -153,20 +152,16 @@ operation_result list_topics::run(const operation_context& context) const {
   if (is_other_node(context, only_node))
     return list_reply({}, 0, limit);
   const auto& name = context.node.options().name;
-  const auto found = actors::find_filters(
-    context.node,
-    {.selection = {.topic = topic, .like = like},
-     .tenant = tenant,
-     .with_offline = with_offline && !context.connected_only,
-     .after = std::move(*after),
-     .limit = std::max<std::size_t>(limit, 1)},
-    context.connected_only ? name : "", only_node.empty());
+  const auto found =
+    actors::find_filters(context.node,
+                         {.selection = {.topic = topic, .like = like},
+                          .tenant = tenant,
+                          .with_offline = !context.connected_only,
+                          .after = std::move(*after),
+                          .limit = std::max<std::size_t>(limit, 1)},
+                         context.connected_only ? name : "", only_node.empty());
   if (!found)
     return found.error();
-  // `merge_replies` corrects an estimate with this, and removes it.
-  const bool tells_holding =
-    context.connected_only
-    && actors::has_feature(context.node.shared(), base::features::list_pages);
   json::array rows;
   for (const auto& one : found->rows) {
     json::object row{{"topic", one.filter},
@@ -175,7 +170,8 @@ operation_result list_topics::run(const operation_context& context) const {
                      {"subscribers_offline", one.offline}};
     if (one.is_estimate)
       row["estimated"] = true;
-    if (tells_holding)
+    // `merge_replies` corrects an estimate with this, and removes it.
+    if (context.connected_only)
       row["holding"] = one.holding;
     rows.push_back(std::move(row));
   }

@@ -11,9 +11,6 @@ namespace troupe::admin::ops {
 
 // With a `tenant`, an operation treats all other clients as missing.
 
-// Other nodes know the members of these two lists from `cursor` on only with
-// `features::list_pages`.
-
 /// Lists subscriptions by client and filter. An empty filter matches all.
 struct list_subscriptions {
   static constexpr operation_traits traits{.name = "subscriptions",
@@ -43,9 +40,6 @@ struct list_topics {
     .name = "topics", .scope = operation_scope::list, .everywhere = true};
   std::string like{};
   std::size_t limit = 100;
-  /// False spares reading offline sessions. It is not sent to other nodes,
-  /// which leave them out anyway.
-  bool with_offline = true;
   std::string tenant{};
   std::string cursor{};
   std::string topic{};     ///< exactly this topic filter

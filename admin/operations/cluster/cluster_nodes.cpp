@@ -8,7 +8,6 @@
 #include "admin/operations/node_services.hpp"
 #include "admin/operations/operation_runner.hpp"
 #include "admin/operations/operation_table.hpp"
-#include "base/features/version_9.hpp"
 #include "base/wall_time.hpp"
 #include "config/cluster_nodes.hpp"
 #include "server/broker.hpp"
@@ -259,11 +258,6 @@ operation_result join_node::run(const control_context& context) const {
       server::printable(text)
       + " does not describe a node; give its number (1 to "
         "4095), its name and its address, such as 4 d 192.0.2.4:7883");
-  if (!site.empty())
-    if (const auto enabled =
-          actors::require_feature(context.node.shared(), base::features::sites);
-        !enabled)
-      return enabled.error();
   return change_members(context, [&] {
     context.broker.cluster().join_node(*member, site);
     return progress(

@@ -43,10 +43,8 @@ server::node_load load_of(const node_reply& reply) {
   const auto process = server::text_in(status, "process");
   if (!status.at("serving").as_bool())
     load.is = presence::absent;
-  const auto* awaits_stop = status.if_contains("awaits_stop"); // since 0.10.0
-  load.awaits_stop = awaits_stop != nullptr && *awaits_stop == true;
-  const auto* refilling = status.if_contains("refilling"); // since 0.11.0
-  load.refilling = refilling != nullptr && *refilling == true;
+  load.awaits_stop = status.at("awaits_stop").as_bool();
+  load.refilling = status.at("refilling").as_bool();
   load.clients = server::number_in(status, "clients");
   load.starting = status.at("starting").as_bool();
   load.draining = (active && process == "drain")

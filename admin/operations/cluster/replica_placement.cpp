@@ -4,8 +4,6 @@
 #include "actors/routing/metadata/record_table.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/operation_table.hpp"
-#include "base/features/version_6.hpp"
-#include "base/features/version_9.hpp"
 #include "server/broker.hpp"
 #include "server/membership/placement_checks.hpp"
 #include "server/membership/zone_checks.hpp"
@@ -186,10 +184,6 @@ operation_result set_replicas::run(const control_context& context) const {
   if (!seen)
     return placement_json::not_clustered();
   const auto& shared = context.node.shared();
-  if (const auto enabled =
-        actors::require_feature(shared, base::features::placement);
-      !enabled)
-    return enabled.error();
   if (const auto valid = server::check_replicas(*seen, replicas); !valid)
     return valid.error();
   if (shared.cut_off.load())
@@ -214,10 +208,6 @@ operation_result set_leader_zones::run(const control_context& context) const {
   if (!seen)
     return placement_json::not_clustered();
   auto& shared = context.node.shared();
-  if (const auto enabled =
-        actors::require_feature(shared, base::features::leader_zones);
-      !enabled)
-    return enabled.error();
   const auto wanted = zone_ranks::parse(zones);
   if (const auto valid = server::check_leader_zones(*seen, wanted); !valid)
     return valid.error();

@@ -13,7 +13,6 @@
 #include "admin/operations/node_services.hpp"
 #include "admin/operations/operation_runner.hpp"
 #include "admin/operations/operation_table.hpp"
-#include "base/features/split.hpp"
 #include "rules/sinks/rule_service.hpp"
 #include "server/backup/backup_service.hpp"
 #include "server/broker.hpp"
@@ -131,11 +130,10 @@ node_reports ask_nodes(const operation_context& context, std::uint16_t shards) {
     report.runs_backup = fields.at("runs_backup") == true;
     all.needed_bytes = std::max(all.needed_bytes, report.needed_bytes);
     all.connected += server::number_in(fields, "connected");
-    if (const auto* members = fields.if_contains("busy_members")) // since 0.11
-      for (const auto& row : members->as_array())
-        all.members.insert({server::number_in(row.as_object(), "sequence"),
-                            server::text_in(row.as_object(), "group"),
-                            server::text_in(row.as_object(), "clientid")});
+    for (const auto& row : fields.at("busy_members").as_array())
+      all.members.insert({server::number_in(row.as_object(), "sequence"),
+                          server::text_in(row.as_object(), "group"),
+                          server::text_in(row.as_object(), "clientid")});
   }
   return all;
 }
@@ -236,11 +234,6 @@ base::result<plan> check_data(const operation_context& context,
   if (!contents)
     return contents.error();
   contents->sessions += reports->connected;
-  if (contents->streams + contents->delayed_messages != 0)
-    if (const auto enabled = actors::require_feature(
-          context.node.shared(), base::features::lossless_split);
-        !enabled)
-      return enabled.error();
   return plan{std::move(record), reports->needed_bytes, *contents};
 }
 
@@ -266,10 +259,6 @@ base::result<plan> make_plan(const operation_context& context,
   if (context.node.storage() == nullptr)
     return conflict("this node keeps no data (storage.enable is false): set "
                     "shards.count, and restart it");
-  if (const auto enabled = actors::require_feature(
-        context.node.shared(), base::features::online_split);
-      !enabled)
-    return enabled.error();
   return check_data(context, {static_cast<std::uint16_t>(shards),
                               keys.empty() ? present.topic_keys : keys});
 }
@@ -294,14 +283,9 @@ operation_result preview_split::run(const operation_context& context) const {
   const auto lost = server::order_lost_by_split(
     !keys.empty(), context.node.shared().clustered());
   const auto pause = server::estimate_split_pause(plan->contents).count();
-  auto changes =
+  const auto changes =
     server::changes_by_split(plan->contents, plan->record.shards,
                              context.node.options().device_limits.receipts_max);
-  if (!actors::has_feature(context.node.shared(),
-                           base::features::lossless_split))
-    changes.emplace_back(
-      "a publish that is repeated with an earlier idempotency key gets another "
-      "ID, unless the upgrade is finalized first");
   return json::value(json::object{
     {"shards", shards},
     {"topic_keys", json::value_from(keys)},

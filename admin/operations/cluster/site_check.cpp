@@ -6,7 +6,6 @@
 #include "admin/operations/node_services.hpp"
 #include "admin/operations/operation_runner.hpp"
 #include "base/background_task.hpp"
-#include "base/features/sites.hpp"
 #include "base/parallel_loop.hpp"
 #include "cluster/members/site_drift.hpp"
 #include "rules/sinks/definitions/checks.hpp"
@@ -128,12 +127,7 @@ site_findings examine_standby_site(const operation_context& context) {
   // The copy of a restore drill must never reach production's targets.
   if (ids.empty() || actors::is_restore_drill(shared.records))
     return found;
-  if (const auto enabled =
-        actors::require_feature(shared, base::features::site_checks))
-    site_probes::check_connectors(context, view, std::move(ids), found);
-  else
-    found.warnings.push_back("the connectors were not tried, because "
-                             + enabled.error().message);
+  site_probes::check_connectors(context, view, std::move(ids), found);
   return found;
 }
 
@@ -141,8 +135,6 @@ std::string why_site_is_closed(const operation_context& context) {
   const auto view = site_probes::view_of(context);
   if (!cluster::members::has_all_majorities(view))
     return "some shards have no leader with a majority";
-  if (!actors::has_feature(context.node.shared(), base::features::site_checks))
-    return {};
   for (const auto& node : view.nodes) {
     if (!node.up || node.is_standby)
       continue;

@@ -7,7 +7,6 @@
 #include "admin/operations/node_services.hpp"
 #include "admin/operations/operation_runner.hpp"
 #include "admin/operations/operation_table.hpp"
-#include "base/features/version_9.hpp"
 #include "base/wall_time.hpp"
 #include "config/text.hpp"
 #include "server/broker.hpp"
@@ -133,9 +132,6 @@ base::result<void> check_may_switch(const control_context& context) {
   const auto& shared = context.node.shared();
   if (!shared.clustered())
     return not_clustered();
-  if (auto enabled = actors::require_feature(shared, base::features::sites);
-      !enabled)
-    return enabled;
   if (shared.cut_off.load())
     return unavailable("this node does not reach a majority of the active "
                        "site, which a switchover needs; if that site is lost, "

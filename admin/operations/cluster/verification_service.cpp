@@ -5,7 +5,6 @@
 #include "actors/routing/metadata/record_table.hpp"
 #include "admin/operations/cluster/verification.hpp"
 #include "admin/operations/errors.hpp"
-#include "base/features/version_6.hpp"
 #include "base/wall_time.hpp"
 #include "server/broker.hpp"
 #include "server/text/json_fields.hpp"
@@ -102,8 +101,7 @@ void verification_service::begin_if_due() {
   });
   const auto interval = broker_.settings().cluster.verify_interval;
   const auto& shared = runner_.node().shared();
-  if (interval.count() == 0
-      || !actors::has_feature(shared, base::features::replica_checksums))
+  if (interval.count() == 0)
     return;
   const auto last = server::last_verification(shared);
   const auto now = base::wall_ms();
@@ -122,10 +120,6 @@ base::result<void> verification_service::begin() {
     return ops::conflict("this node is not in a cluster, so there are no "
                          "replicas to compare; troupe data check verifies the "
                          "data of a stopped node");
-  if (auto allowed =
-        actors::require_feature(shared, base::features::replica_checksums);
-      !allowed)
-    return allowed;
   if (runner_.lacks_quorum())
     return ops::unavailable("no majority of the cluster's nodes answers, so "
                             "the replicas cannot be compared");
@@ -230,10 +224,6 @@ verification_service::verify_shard(std::uint16_t shard, std::uint64_t round) {
 
 base::result<void> verification_service::find_whole_copies() {
   const auto& shared = runner_.node().shared();
-  if (auto allowed =
-        actors::require_feature(shared, base::features::replica_checksums);
-      !allowed)
-    return allowed;
   const auto view = current_view(runner_);
   const auto round = new_checksum_round();
   const auto shards = static_cast<std::uint16_t>(shared.shard_count());

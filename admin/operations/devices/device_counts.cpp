@@ -131,8 +131,7 @@ base::result<json::array> kind_count_rows(const actors::device_store& store,
 operation_result count_devices::run(const operation_context& context) const {
   auto& node = context.node.shared();
   const auto& catalog = node.devices->catalog;
-  if (const auto usable = refresh_catalog(node); !usable)
-    return usable.error();
+  refresh_catalog(node);
   if (const auto known = require_tenant(node, tenant); !known)
     return known.error();
   if (!kind.empty())

@@ -14,7 +14,6 @@
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_replies.hpp"
 #include "admin/operations/operation_table.hpp"
-#include "base/features/version_8.hpp"
 #include "base/tenant_name.hpp"
 #include "devices/row_keys.hpp"
 
@@ -39,8 +38,7 @@ base::result<device_group> current(actors::shared_state& node,
                                    std::string_view id_or_path,
                                    std::string_view tenant,
                                    std::optional<std::uint64_t> version) {
-  if (const auto refreshed = refresh_catalog(node); !refreshed)
-    return refreshed.error();
+  refresh_catalog(node);
   auto group = require_group(node, id_or_path, tenant);
   if (!group)
     return as_missing(group.error());
@@ -184,8 +182,7 @@ base::result<bool> has_devices(const actors::device_store& store,
 operation_result
 create_device_group::run(const operation_context& context) const {
   auto& node = context.node.shared();
-  if (const auto refreshed = refresh_catalog(node); !refreshed)
-    return refreshed.error();
+  refresh_catalog(node);
   if (!tenant.empty() && !owner.empty() && owner != tenant)
     return base::error{base::error_kind::forbidden,
                        "a tenant can create groups only for itself"};
@@ -255,8 +252,7 @@ std::string change_device_group::log_text() const { return log_word(group); }
 operation_result
 list_device_groups::run(const operation_context& context) const {
   auto& node = context.node.shared();
-  if (const auto refreshed = refresh_catalog(node); !refreshed)
-    return refreshed.error();
+  refresh_catalog(node);
   const auto& catalog = node.devices->catalog;
   std::vector<devices::device_group> found;
   if (parent.empty())
@@ -319,8 +315,6 @@ base::result<void> remove_devices_of(actors::node& node,
   using devices::row_kind;
   using devices::row_prefix;
   auto& shared = node.shared();
-  if (!actors::has_feature(shared, base::features::devices))
-    return {};
   const actors::device_store store{shared};
   const auto groups = shared.devices->catalog.groups(tenant);
   std::vector<std::string> of_groups;

@@ -89,8 +89,7 @@ base::result<std::shared_ptr<device_import>> device_import_service::start(
   actors::shared_state& node, device_import_options options,
   const file_source& read_file, const std::string& caller) {
   // The kinds of the file may just have been created on another node.
-  if (const auto usable = ops::refresh_catalog(node); !usable)
-    return usable.error();
+  ops::refresh_catalog(node);
   if (options.tenant == base::head_office) {
     options.tenant.clear();
     options.names_office = true;

@@ -425,8 +425,7 @@ base::result<void> device_importer::write_rows(batch& rows) {
 /// again.
 base::result<void>
 device_importer::confirm_rows(const std::vector<open_row*>& committed) {
-  if (auto refreshed = ops::refresh_catalog(node_); !refreshed)
-    return refreshed;
+  ops::refresh_catalog(node_);
   for (auto* open : committed) {
     const auto stands = ops::confirm_placement(
       node_, open->row.name, open->replaced, open->planned.settings);

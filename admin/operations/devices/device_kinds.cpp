@@ -191,8 +191,7 @@ base::result<void> check_unused(actors::shared_state& node,
 
 operation_result save_device_kind::run(const operation_context& context) const {
   auto& node = context.node.shared();
-  if (const auto refreshed = refresh_catalog(node); !refreshed)
-    return refreshed.error();
+  refresh_catalog(node);
   for (bool is_stored = false; !is_stored;) {
     auto kind = kind_fields::before(node, *this);
     if (!kind)
@@ -224,8 +223,7 @@ std::string save_device_kind::log_text() const { return log_word(name); }
 operation_result
 list_device_kinds::run(const operation_context& context) const {
   auto& node = context.node.shared();
-  if (const auto refreshed = refresh_catalog(node); !refreshed)
-    return refreshed.error();
+  refresh_catalog(node);
   const auto& catalog = node.devices->catalog;
   json::array rows;
   for (const auto& kind : catalog.kinds())
@@ -235,8 +233,7 @@ list_device_kinds::run(const operation_context& context) const {
 
 operation_result show_device_kind::run(const operation_context& context) const {
   auto& node = context.node.shared();
-  if (const auto refreshed = refresh_catalog(node); !refreshed)
-    return refreshed.error();
+  refresh_catalog(node);
   const auto kind = require_kind(node, name);
   if (!kind)
     return as_missing(kind.error());
@@ -246,8 +243,7 @@ operation_result show_device_kind::run(const operation_context& context) const {
 operation_result
 delete_device_kind::run(const operation_context& context) const {
   auto& node = context.node.shared();
-  if (const auto refreshed = refresh_catalog(node); !refreshed)
-    return refreshed.error();
+  refresh_catalog(node);
   for (;;) {
     const auto kind = require_kind(node, name);
     if (!kind)

@@ -7,19 +7,16 @@
 #include "actors/shards/shared_state.hpp"
 #include "admin/operations/access/tenant_roles.hpp"
 #include "admin/operations/errors.hpp"
-#include "base/features/version_8.hpp"
-#include "base/features/version_9.hpp"
 #include "devices/topics.hpp"
 
 namespace troupe::admin::ops {
 
-base::result<void> refresh_catalog(actors::shared_state& node) {
+void refresh_catalog(actors::shared_state& node) {
   // The answer follows all earlier changes in this node's feed.
-  if (node.clustered() && actors::has_feature(node, base::features::devices))
+  if (node.clustered())
     static_cast<void>(
       actors::shard_queries{node, {actors::freshness::current_or_isolated}}.ask(
         shard::shared_records::shard, actors::status_query{}));
-  return actors::require_feature(node, base::features::devices);
 }
 
 base::result<devices::device_kind> require_kind(actors::shared_state& node,
@@ -27,8 +24,7 @@ base::result<devices::device_kind> require_kind(actors::shared_state& node,
   const auto& catalog = node.devices->catalog;
   if (auto kind = catalog.find_kind(name))
     return std::move(*kind);
-  if (const auto refreshed = refresh_catalog(node); !refreshed)
-    return refreshed.error();
+  refresh_catalog(node);
   if (auto kind = catalog.find_kind(name))
     return std::move(*kind);
   return invalid("there is no device kind " + devices::quoted_value(name));
@@ -40,8 +36,7 @@ base::result<devices::device_group> require_group(actors::shared_state& node,
   const auto& catalog = node.devices->catalog;
   if (auto group = catalog.resolve_group(id_or_path, tenant))
     return std::move(*group);
-  if (const auto refreshed = refresh_catalog(node); !refreshed)
-    return refreshed.error();
+  refresh_catalog(node);
   if (auto group = catalog.resolve_group(id_or_path, tenant))
     return std::move(*group);
   return invalid("there is no device group with the ID or path "
@@ -58,10 +53,6 @@ base::result<void> require_tenant(actors::shared_state& node,
 base::result<devices::device> require_device(actors::shared_state& node,
                                              std::string_view name,
                                              std::string_view tenant) {
-  if (const auto usable =
-        actors::require_feature(node, base::features::devices);
-      !usable)
-    return usable.error();
   if (!devices::is_device_name(name))
     return no_such_device(name);
   auto found = actors::device_store{node}.find(name);
@@ -79,9 +70,7 @@ base::result<void> prepare_device_name(actors::shared_state& node,
   const actors::text_table record{node.records, devices::dotted_names_record};
   if (record.contains({}))
     return {};
-  auto ready = actors::require_feature(node, base::features::dotted_names);
-  if (ready)
-    ready = actors::device_store{node}.mirror_old_subscriptions();
+  const auto ready = actors::device_store{node}.mirror_old_subscriptions();
   return ready ? record.put({}, "{}", actors::any_revision) : ready;
 }
 

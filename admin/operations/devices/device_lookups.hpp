@@ -1,6 +1,5 @@
 #pragma once
-// Finds the kinds, groups and devices that a request names. All calls block,
-// and fail with `conflict` before the feature `devices`.
+// Finds the kinds, groups and devices that a request names. All calls block.
 
 #include "base/result.hpp"
 #include "devices/catalog.hpp"
@@ -19,7 +18,7 @@ namespace troupe::admin::ops {
 
 /// Waits until this node has the changes of the metadata that other nodes have
 /// acknowledged. Without a majority, the node goes on with what it has.
-base::result<void> refresh_catalog(actors::shared_state& node);
+void refresh_catalog(actors::shared_state& node);
 
 // An empty `tenant` sees everything. A missing kind or group is `invalid`, as
 // befits a field of a request.

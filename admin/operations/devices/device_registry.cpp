@@ -13,7 +13,6 @@
 #include "admin/operations/node_services.hpp"
 #include "admin/operations/operation_runner.hpp"
 #include "admin/operations/operation_table.hpp"
-#include "base/features/certificates.hpp"
 #include "devices/credentials.hpp"
 #include "devices/rotation.hpp"
 
@@ -176,8 +175,7 @@ write(actors::shared_state& node, const devices::device& row,
   if (!written || *written != devices::outcome::done
       || (before && has_same_placement(*before, row.settings)))
     return written;
-  if (const auto refreshed = refresh_catalog(node); !refreshed)
-    return refreshed.error();
+  refresh_catalog(node);
   const auto stands = confirm_placement(node, row.name, before, row.settings);
   if (!stands)
     return stands.error();
@@ -340,11 +338,6 @@ std::string delete_device::log_text() const { return log_word(name); }
 
 operation_result
 add_device_credential::run(const operation_context& context) const {
-  if (rotate)
-    if (const auto usable = actors::require_feature(
-          context.node.shared(), base::features::pending_credentials);
-        !usable)
-      return usable.error();
   device_steps::issued_credential added;
   const auto row = device_steps::edit(
     context.node, name, tenant, std::nullopt,

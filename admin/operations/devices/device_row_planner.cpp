@@ -7,8 +7,6 @@
 #include "admin/operations/access/tenants.hpp"
 #include "admin/operations/devices/device_lookups.hpp"
 #include "admin/operations/errors.hpp"
-#include "base/features/certificates.hpp"
-#include "base/features/version_9.hpp"
 #include "base/tenant_name.hpp"
 #include "base/wall_time.hpp"
 #include "devices/credentials.hpp"
@@ -40,13 +38,13 @@ void replace_family(credential_list& credentials, devices::credential only) {
 bool take_imported(credential_list& credentials,
                    const devices::credential& imported, bool is_known,
                    credential_import how) {
-  if (is_known && how != credential_import::replace)
+  if (is_known && how == credential_import::rotate)
     return imported.is_pending
            && std::any_of(
              credentials.begin(), credentials.end(), [&](const auto& one) {
                return one != imported && devices::is_same_family(one, imported);
              });
-  if (how != credential_import::rotate) {
+  if (how == credential_import::replace) {
     replace_family(credentials, imported);
     return false;
   }
@@ -99,7 +97,7 @@ base::result<bool> set_imported_certificate(credential_list& credentials,
     });
   const bool is_known = same != credentials.end();
   // The first use of a retired certificate would delete the renewed one.
-  if (!is_known && how != credential_import::replace
+  if (!is_known && how == credential_import::rotate
       && uses_renewed_certificate(credentials))
     return ops::conflict(
       "the device has renewed its certificate, so this one may be retired; "
@@ -125,15 +123,6 @@ base::result<void> set_imported_credentials(device_row_plan& planned,
   return {};
 }
 
-credential_import choose_credential_import(const actors::shared_state& node,
-                                           bool replaces) {
-  if (replaces)
-    return credential_import::replace;
-  return actors::has_feature(node, base::features::pending_credentials)
-           ? credential_import::rotate
-           : credential_import::replace_if_new;
-}
-
 } // namespace
 
 device_row_planner::device_row_planner(actors::shared_state& node,
@@ -142,11 +131,10 @@ device_row_planner::device_row_planner(actors::shared_state& node,
   : node_(node),
     tenant_(std::move(tenant)),
     names_office_(names_office),
-    credentials_(choose_credential_import(node, replaces_credentials)),
+    credentials_(replaces_credentials ? credential_import::replace
+                                      : credential_import::rotate),
     groups_before_(node.devices->catalog.read_groups(
-      [](const devices::group_tree& tree) { return tree.all().size(); })),
-    dotted_names_(actors::require_feature(node, base::features::dotted_names)) {
-}
+      [](const devices::group_tree& tree) { return tree.all().size(); })) {}
 
 bool device_row_planner::wants_namespaces() const {
   return tenant_.empty() && !names_office_
@@ -244,10 +232,6 @@ device_row_planner::plan(const devices::table_row& row,
     valid = set_imported_credentials(planned, row, kind->kind, credentials_);
   if (valid)
     valid = devices::check_device(row.name, settings);
-  if (valid
-      && (devices::is_dotted_name(row.name)
-          || devices::is_dotted_name(settings.gateway)))
-    valid = dotted_names_;
   if (!valid)
     return valid.error();
   return planned;

@@ -18,10 +18,8 @@ namespace troupe::admin {
 
 /// What a row's secret or certificate does to the device's other ones.
 enum class credential_import : std::uint8_t {
-  rotate,         ///< They stay until the device has used the new one.
-  replace,        ///< They are deleted.
-  replace_if_new, ///< This is the default before the feature
-                  ///< `pending_credentials`.
+  rotate,  ///< They stay until the device has used the new one.
+  replace, ///< They are deleted.
 };
 
 struct device_row_plan {
@@ -69,7 +67,6 @@ private:
   const credential_import credentials_;
   bool has_named_namespace_ = false;
   const std::size_t groups_before_;
-  const base::result<void> dotted_names_; ///< whether the cluster allows them
   std::unordered_set<std::string> missing_paths_;
 };
 

@@ -7,7 +7,6 @@
 #include "admin/operations/devices/device_condition.hpp"
 #include "admin/operations/devices/device_lookups.hpp"
 #include "admin/operations/errors.hpp"
-#include "base/features/certificates.hpp"
 #include "devices/events.hpp"
 #include "devices/row_keys.hpp"
 #include "devices/topics.hpp"
@@ -37,8 +36,7 @@ bool has_status(const devices::device_presence& presence,
 
 base::result<device_search> device_search::open(actors::shared_state& node,
                                                 const device_filter& filter) {
-  if (const auto usable = ops::refresh_catalog(node); !usable)
-    return usable.error();
+  ops::refresh_catalog(node);
   if (const auto known = ops::require_tenant(node, filter.tenant); !known)
     return known.error();
   const auto& status = filter.status;
@@ -55,13 +53,6 @@ base::result<device_search> device_search::open(actors::shared_state& node,
     if (const auto known = check_searched_objects(node, *parsed, filter.tenant);
         !known)
       return known.error();
-    // Until then no device has a certificate, so nothing would seem to expire.
-    for (const auto& use : parsed->column_uses())
-      if (use.name.starts_with("certificate_"))
-        if (const auto stored = actors::require_feature(
-              node, base::features::device_certificates);
-            !stored)
-          return stored.error();
     // This refuses a forbidden column even if no device reaches the condition.
     device_condition trial{*parsed, node.devices->catalog, filter.sees_shadows};
     if (const auto valid = trial.matches({}, nullptr); !valid)

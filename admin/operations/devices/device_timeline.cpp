@@ -10,7 +10,6 @@
 #include "admin/operations/operation_table.hpp"
 #include "admin/operations/time_range.hpp"
 #include "auth/tenant_name.hpp"
-#include "base/features/version_9.hpp"
 #include "base/wall_time.hpp"
 #include "config/text.hpp"
 #include "devices/timeline_events.hpp"
@@ -119,10 +118,6 @@ list_device_events::run(const operation_context& context) const {
   if (!filter)
     return filter.error();
   auto& node = context.node.shared();
-  if (const auto usable =
-        actors::require_feature(node, base::features::timelines);
-      !usable)
-    return usable.error();
   if (const auto visible = require_device(node, name, tenant); !visible)
     return visible.error();
   auto stored = actors::device_store{node}.read_timeline(name);

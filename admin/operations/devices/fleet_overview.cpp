@@ -117,8 +117,7 @@ json::array missing(const actors::device_catalog& catalog,
 
 operation_result show_fleet::run(const operation_context& context) const {
   auto& node = context.node.shared();
-  if (const auto usable = refresh_catalog(node); !usable)
-    return usable.error();
+  refresh_catalog(node);
   if (const auto known = require_tenant(node, tenant); !known)
     return known.error();
   const actors::device_store store{node};

@@ -164,8 +164,7 @@ json::array job_rows(const actors::shared_state& node,
 
 operation_result search_fleet::run(const operation_context& context) const {
   auto& node = context.node.shared();
-  if (const auto usable = refresh_catalog(node); !usable)
-    return usable.error();
+  refresh_catalog(node);
   if (const auto known = require_tenant(node, tenant); !known)
     return known.error();
   const auto& catalog = node.devices->catalog;

@@ -8,7 +8,6 @@
 #include "admin/operations/devices/shadow_values.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/operation_table.hpp"
-#include "base/features/version_8.hpp"
 #include "protocol/topic.hpp"
 #include "server/text/json_fields.hpp"
 
@@ -31,13 +30,12 @@ struct answer {
   json::object audited{}; ///< of an accepted change
 };
 
-base::result<void> check_request(actors::shared_state& node,
-                                 const std::string& name) {
+base::result<void> check_name(const std::string& name) {
   if (!name.empty() && !devices::is_identifier(name))
     return invalid("the shadow name " + in_quotes(server::shortened(name, 80))
                    + " is not valid: use 1 to 64 letters, digits and the "
                      "characters : _ -");
-  return actors::require_feature(node, base::features::devices);
+  return {};
 }
 
 /// Answers on this node, without a change.
@@ -134,7 +132,7 @@ devices::device_topic parse_published(std::string_view topic) {
 
 operation_result show_shadow::run(const operation_context& context) const {
   auto& node = context.node.shared();
-  if (const auto valid = shadow_requests::check_request(node, name); !valid)
+  if (const auto valid = shadow_requests::check_name(name); !valid)
     return valid.error();
   const auto found = require_device(node, device, tenant);
   if (!found && found.error().kind != base::error_kind::not_found)
@@ -154,7 +152,7 @@ operation_result show_shadow::run(const operation_context& context) const {
 
 operation_result update_shadow::run(const operation_context& context) const {
   auto& node = context.node.shared();
-  if (const auto valid = shadow_requests::check_request(node, name); !valid)
+  if (const auto valid = shadow_requests::check_name(name); !valid)
     return valid.error();
   return shadow_requests::reply_of(
     shadow_requests::change(node,
@@ -169,7 +167,7 @@ std::string update_shadow::log_text() const {
 
 operation_result delete_shadow::run(const operation_context& context) const {
   auto& node = context.node.shared();
-  if (const auto valid = shadow_requests::check_request(node, name); !valid)
+  if (const auto valid = shadow_requests::check_name(name); !valid)
     return valid.error();
   return shadow_requests::reply_of(
     shadow_requests::change(
@@ -185,8 +183,6 @@ std::string delete_shadow::log_text() const {
 
 operation_result list_shadows::run(const operation_context& context) const {
   auto& node = context.node.shared();
-  if (const auto valid = shadow_requests::check_request(node, {}); !valid)
-    return valid.error();
   const auto found = require_device(node, device, tenant);
   if (!found)
     return found.error();

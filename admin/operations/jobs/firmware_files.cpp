@@ -78,8 +78,7 @@ base::result<devices::firmware_file> copy_upload(actors::shared_state& node,
 
 operation_result
 list_firmware_files::run(const operation_context& context) const {
-  if (const auto refreshed = refresh_catalog(context.node.shared()); !refreshed)
-    return refreshed.error();
+  refresh_catalog(context.node.shared());
   boost::json::array rows;
   for (const auto& file : actors::list_files(context.node.shared(), tenant))
     rows.push_back(firmware_row(file));
@@ -88,8 +87,7 @@ list_firmware_files::run(const operation_context& context) const {
 
 operation_result
 show_firmware_file::run(const operation_context& context) const {
-  if (const auto refreshed = refresh_catalog(context.node.shared()); !refreshed)
-    return refreshed.error();
+  refresh_catalog(context.node.shared());
   const auto file = actors::find_file(context.node.shared(), name, tenant);
   if (!file)
     return file.error();
@@ -119,8 +117,7 @@ operation_result upload_firmware_file(actors::node& node,
                                       const actors::file_upload& upload,
                                       const byte_source& read) {
   auto& shared = node.shared();
-  if (const auto refreshed = refresh_catalog(shared); !refreshed)
-    return refreshed.error();
+  refresh_catalog(shared);
   if (!tenant_exists(shared.records, upload.tenant))
     return no_such_tenant(upload.tenant);
   auto& limits = services.firmware_uploads;

@@ -8,7 +8,6 @@
 #include "admin/operations/devices/device_lookups.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/jobs/jobs.hpp"
-#include "base/features/version_9.hpp"
 
 namespace troupe::admin::ops {
 
@@ -18,8 +17,7 @@ namespace {
 
 base::result<void> check_rule_owner(actors::shared_state& node,
                                     const std::string& tenant) {
-  if (auto refreshed = refresh_catalog(node); !refreshed)
-    return refreshed;
+  refresh_catalog(node);
   if (!tenant_exists(node.records, tenant))
     return no_such_tenant(tenant);
   return {};
@@ -58,10 +56,6 @@ change_approval_rule::run(const operation_context& context) const {
   auto& node = context.node.shared();
   if (const auto valid = check_rule_owner(node, tenant); !valid)
     return valid.error();
-  if (const auto usable =
-        actors::require_feature(node, base::features::job_approvals);
-      !usable)
-    return usable.error();
   devices::device_limit wanted;
   if (max_devices != "off"
       && !field_codec::decode(json::value(max_devices), wanted))

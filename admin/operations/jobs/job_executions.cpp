@@ -96,8 +96,7 @@ list_job_executions::run(const operation_context& context) const {
   if (!statuses)
     return statuses.error();
   auto& node = context.node.shared();
-  if (const auto refreshed = refresh_catalog(node); !refreshed)
-    return refreshed.error();
+  refresh_catalog(node);
   const auto subject = actors::find_job(node, id, tenant);
   if (!subject)
     return subject.error();
@@ -144,8 +143,7 @@ list_device_executions::run(const operation_context& context) const {
 
 operation_result list_job_roster::run(const operation_context& context) const {
   auto& node = context.node.shared();
-  if (const auto refreshed = refresh_catalog(node); !refreshed)
-    return refreshed.error();
+  refresh_catalog(node);
   const auto subject = actors::find_job(node, id, tenant);
   if (!subject)
     return subject.error();

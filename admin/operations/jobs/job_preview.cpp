@@ -12,7 +12,6 @@
 #include "admin/operations/jobs/job_definition.hpp"
 #include "admin/operations/jobs/job_references.hpp"
 #include "admin/operations/jobs/jobs.hpp"
-#include "base/features/version_9.hpp"
 #include "base/secrets.hpp"
 #include "devices/events.hpp"
 #include "devices/job_selection.hpp"
@@ -48,8 +47,7 @@ base::result<devices::job> previewed_job(actors::shared_state& node,
   if (const auto resolved = resolve_job(node, *subject); !resolved)
     return resolved.error();
   // A percentage selects its devices by the ID under which the job is stored.
-  if (actors::has_feature(node, base::features::scoped_names))
-    subject->id = devices::scoped_name(subject->id, subject->tenant);
+  subject->id = devices::scoped_name(subject->id, subject->tenant);
   return subject;
 }
 
@@ -129,8 +127,7 @@ base::result<target_preview> preview_target(actors::shared_state& node,
 
 operation_result preview_job::run(const operation_context& context) const {
   auto& node = context.node.shared();
-  if (const auto refreshed = refresh_catalog(node); !refreshed)
-    return refreshed.error();
+  refresh_catalog(node);
   const auto subject = previewed_job(node, *this);
   if (!subject)
     return subject.error();

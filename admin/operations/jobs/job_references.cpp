@@ -9,7 +9,6 @@
 #include "admin/operations/devices/device_lookups.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/jobs/job_condition.hpp"
-#include "base/features/version_9.hpp"
 #include "devices/job_document.hpp"
 
 #include <algorithm>
@@ -146,20 +145,6 @@ base::result<void> link_job_files(actors::shared_state& node,
   return {};
 }
 
-/// A node of the previous release would ignore the condition, and would deliver
-/// the desired state as a document.
-base::result<void> check_job_features(const actors::shared_state& node,
-                                      const devices::job& subject) {
-  if (!subject.target.where.empty())
-    if (auto usable =
-          actors::require_feature(node, base::features::job_conditions);
-        !usable)
-      return usable;
-  if (subject.sets_desired)
-    return actors::require_feature(node, base::features::desired_jobs);
-  return {};
-}
-
 } // namespace
 
 base::result<void> set_job_owner(actors::shared_state& node,
@@ -179,8 +164,6 @@ base::result<void> set_job_owner(actors::shared_state& node,
 
 base::result<void> resolve_job(actors::shared_state& node,
                                devices::job& subject) {
-  if (auto usable = check_job_features(node, subject); !usable)
-    return usable;
   if (!subject.target.where.empty())
     if (auto valid =
           check_job_condition(node, subject.target.where, subject.tenant);

@@ -12,7 +12,6 @@
 #include "admin/operations/jobs/job_references.hpp"
 #include "admin/operations/jobs/job_view.hpp"
 #include "admin/operations/operation_table.hpp"
-#include "base/features/approvals.hpp"
 #include "devices/job_approval.hpp"
 #include "devices/job_controller.hpp"
 #include "devices/job_proposal.hpp"
@@ -49,8 +48,7 @@ operation_result edit_job(const operation_context& context,
                           const Request& request,
                           const actors::job_edit& edit) {
   auto& node = context.node.shared();
-  if (const auto refreshed = refresh_catalog(node); !refreshed)
-    return refreshed.error();
+  refresh_catalog(node);
   devices::job earlier;
   const auto changed = actors::change_job(node, request.id, request.tenant,
                                           [&](devices::job& subject) {
@@ -79,14 +77,6 @@ void wait_for_job_driver(const actors::shared_state& node,
     std::this_thread::sleep_for(std::chrono::milliseconds{20});
 }
 
-/// A node of the previous release would drop a proposal from the record.
-base::result<void> check_job_proposal(const actors::shared_state& node,
-                                      const devices::job& subject) {
-  if (!devices::has_proposal(subject))
-    return {};
-  return actors::require_feature(node, base::features::job_proposals);
-}
-
 base::result<void> advance_under_approval(actors::shared_state& node,
                                           devices::job& subject,
                                           std::uint16_t from,
@@ -100,9 +90,7 @@ base::result<void> advance_under_approval(actors::shared_state& node,
       return progress.error();
     survey.add(*progress);
   }
-  if (auto done = devices::advance_or_propose(subject, from, survey, by); !done)
-    return done;
-  return check_job_proposal(node, subject);
+  return devices::advance_or_propose(subject, from, survey, by);
 }
 
 base::result<void> check_job_status(const std::string& status) {
@@ -122,8 +110,7 @@ std::string job_log_text(const std::string& id, const std::string& tenant) {
 
 operation_result create_job::run(const operation_context& context) const {
   auto& node = context.node.shared();
-  if (const auto refreshed = refresh_catalog(node); !refreshed)
-    return refreshed.error();
+  refresh_catalog(node);
   auto subject =
     read_job_definition(text, original.empty() ? text : original,
                         tenant.empty() && node.tenants.has_tenants());
@@ -152,8 +139,7 @@ operation_result create_job::run(const operation_context& context) const {
 
 operation_result list_jobs::run(const operation_context& context) const {
   auto& node = context.node.shared();
-  if (const auto refreshed = refresh_catalog(node); !refreshed)
-    return refreshed.error();
+  refresh_catalog(node);
   if (const auto known = require_tenant(node, tenant); !known)
     return known.error();
   auto jobs = actors::list_jobs(node, tenant);
@@ -183,8 +169,7 @@ operation_result list_jobs::run(const operation_context& context) const {
 
 operation_result show_job::run(const operation_context& context) const {
   auto& node = context.node.shared();
-  if (const auto refreshed = refresh_catalog(node); !refreshed)
-    return refreshed.error();
+  refresh_catalog(node);
   return job_reply(context, actors::find_job(node, id, tenant),
                    with_document ? job_detail::whole : job_detail::no_document);
 }
@@ -192,10 +177,8 @@ operation_result show_job::run(const operation_context& context) const {
 operation_result change_job::run(const operation_context& context) const {
   return edit_job(context, *this, [&](devices::job& subject) {
     const auto before = subject;
-    auto done = apply_job_changes(subject, changes);
-    if (done)
-      done = devices::hold_looser_settings(before, subject, by);
-    return done ? check_job_proposal(context.node.shared(), subject) : done;
+    const auto done = apply_job_changes(subject, changes);
+    return done ? devices::hold_looser_settings(before, subject, by) : done;
   });
 }
 
@@ -242,8 +225,7 @@ operation_result cancel_job::run(const operation_context& context) const {
 
 operation_result delete_job::run(const operation_context& context) const {
   auto& node = context.node.shared();
-  if (const auto refreshed = refresh_catalog(node); !refreshed)
-    return refreshed.error();
+  refresh_catalog(node);
   const auto now_ms = node.options.world.wall_ms();
   devices::job earlier;
   const auto deleted = actors::change_job(

@@ -10,7 +10,6 @@
 #include "admin/operations/errors.hpp"
 #include "admin/operations/messages/streams.hpp"
 #include "admin/operations/time_range.hpp"
-#include "base/features/streams.hpp"
 #include "base/secrets.hpp"
 #include "base/wall_time.hpp"
 #include "protocol/codec.hpp"
@@ -74,10 +73,7 @@ base::result<std::uint64_t> fetch(actors::shared_state& node,
   // Mostly, each shard has its part of the rows.
   const auto limit = static_cast<std::uint32_t>(
     missing_rows / std::max<std::size_t>(requests.size(), 1) + 16);
-  const auto max_bytes =
-    actors::has_feature(node, base::features::small_stream_pages)
-      ? node.stream_memory->page_bytes()
-      : 0;
+  const auto max_bytes = node.stream_memory->page_bytes();
   std::vector<std::pair<std::uint16_t, shard::stream_read_query>> queries;
   queries.reserve(requests.size());
   for (const auto& one : requests)

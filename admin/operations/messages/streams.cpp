@@ -9,11 +9,11 @@
 #include "actors/streams/stream_catalog.hpp"
 #include "admin/operations/access/tenant_roles.hpp"
 #include "admin/operations/access/tenants.hpp"
+#include "admin/operations/devices/device_lookups.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/messages/stream_limits.hpp"
 #include "admin/operations/operation_table.hpp"
 #include "base/features/expiry.hpp"
-#include "base/features/version_9.hpp"
 #include "base/secrets.hpp"
 #include "base/tenant_name.hpp"
 #include "config/text.hpp"
@@ -75,17 +75,6 @@ base::error no_such_stream(actors::shared_state& node, std::string_view tenant,
                    + in_quotes(server::shortened(name, 128)));
 }
 
-/// Lets this node's metadata catch up with the changes of other nodes.
-base::result<void> refresh(actors::shared_state& node) {
-  if (auto ready = actors::require_feature(node, base::features::streams);
-      !ready || !node.clustered())
-    return ready;
-  static_cast<void>(
-    actors::shard_queries{node, {actors::freshness::current_or_isolated}}.ask(
-      shard::shared_records::shard, actors::status_query{}));
-  return {};
-}
-
 definitions::iterator named(definitions& all, std::string_view tenant,
                             std::string_view name) {
   return std::find_if(all.begin(), all.end(), [&](const definition& stream) {
@@ -96,8 +85,7 @@ definitions::iterator named(definitions& all, std::string_view tenant,
 /// Edits the definitions, and repeats that if another writer was faster.
 template <class Edit>
 base::result<void> edit_all(actors::shared_state& node, const Edit& edit) {
-  if (auto refreshed = refresh(node); !refreshed)
-    return refreshed;
+  refresh_catalog(node);
   for (;;) {
     std::uint64_t revision = 0;
     auto all = stored(node, &revision);
@@ -318,8 +306,7 @@ std::string_view unmounted_stream_topic(const std::string& tenant,
 base::result<shard::stream_definition>
 require_stream(actors::shared_state& node, std::string_view tenant,
                std::string_view name) {
-  if (const auto refreshed = stream_steps::refresh(node); !refreshed)
-    return refreshed.error();
+  refresh_catalog(node);
   auto all = stream_steps::stored(node);
   const auto found = stream_steps::named(all, tenant, name);
   if (found == all.end())
@@ -347,8 +334,6 @@ bool head_office_streams_cover(actors::shared_state& node,
 
 base::result<void> delete_streams_of(actors::shared_state& node,
                                      const std::string& tenant) {
-  if (!actors::has_feature(node, base::features::streams))
-    return {};
   return stream_steps::edit_all(node, [&](stream_steps::definitions& all) {
     std::erase_if(all, [&](const auto& one) { return one.tenant == tenant; });
     return base::result<void>{};
@@ -358,11 +343,9 @@ base::result<void> delete_streams_of(actors::shared_state& node,
 operation_result list_streams::run(const operation_context& context) const {
   auto& node = context.node.shared();
   boost::json::array rows;
-  const auto refreshed = stream_steps::refresh(node);
+  refresh_catalog(node);
   if (!tenant_exists(node.records, tenant))
     return no_such_tenant(tenant);
-  if (!refreshed) // An earlier cluster version has no streams.
-    return boost::json::value(std::move(rows));
   const auto all = stream_steps::stored(node);
   if (all.empty())
     return boost::json::value(std::move(rows));

@@ -6,11 +6,6 @@
 #include "admin/operations/node_services.hpp"
 #include "admin/operations/operation_runner.hpp"
 #include "admin/operations/operation_table.hpp"
-#include "base/features/expiry.hpp"
-#include "base/features/listeners.hpp"
-#include "base/features/settings.hpp"
-#include "base/features/version_7.hpp"
-#include "base/features/version_9.hpp"
 #include "server/access/chain_editor.hpp"
 #include "server/broker.hpp"
 #include "server/settings/listener_overrides.hpp"
@@ -30,46 +25,6 @@ namespace json = boost::json;
 namespace {
 
 using namespace std::chrono_literals;
-
-/// A node that does not know a stored setting applies none of the changes, and
-/// stops the listeners that they touch.
-base::result<void> check_cluster_version(const actors::shared_state& shared,
-                                         const server::changed_settings& all) {
-  static constexpr std::pair<std::string_view, base::feature> newer_settings[] =
-    {{"namespace", base::features::tenants},
-     {"zone", base::features::listener_zones},
-     {"lenient", base::features::lenient_listeners},
-     {"strict_topics", base::features::strict_topics},
-     {"websocket.trusted_proxies", base::features::http_proxies},
-     {"websocket.refuse_other_proxies", base::features::http_proxies},
-     {"websocket.proxy_address_header", base::features::http_proxies},
-     {"websocket.proxy_port_header", base::features::http_proxies},
-     {"ssl_options.crl.urls", base::features::crl_downloads},
-     {"ssl_options.crl.cacertfile", base::features::crl_downloads},
-     {"ssl_options.crl.refresh_interval", base::features::crl_downloads},
-     {"tcp_options.keepalive", base::features::listener_timeouts},
-     {"websocket.idle_timeout", base::features::listener_timeouts},
-     {"server_keepalive", base::features::listener_timeouts},
-     {"session_expiry_interval", base::features::listener_timeouts},
-     {"message_expiry_interval", base::features::listener_timeouts},
-     {"msg_expiry_interval", base::features::retained_expiry},
-     {"ssl_options.national", {"storing ssl_options.national", 7}}};
-  for (const auto& section : all.sections()) {
-    const auto name = section.key();
-    if (name != "retainer" && name != "delayed"
-        && !name.starts_with("listeners."))
-      if (auto enabled =
-            actors::require_feature(shared, base::features::cluster_settings);
-          !enabled)
-        return enabled;
-    for (const auto& setting : newer_settings)
-      if (section.value().at("values").as_object().contains(setting.first))
-        if (auto enabled = actors::require_feature(shared, setting.second);
-            !enabled)
-          return enabled;
-  }
-  return {};
-}
 
 base::result<void> refuse_for(const std::vector<std::string>& problems) {
   if (problems.empty())
@@ -92,9 +47,6 @@ operation_result edit_here(server::broker& broker, const settings_edit& edit,
   const auto before = all.laid_over(shared.configured(), ignored);
   if (const auto edited = edit(broker, all); !edited)
     return edited.error();
-  if (const auto known = check_cluster_version(broker.node().shared(), all);
-      !known)
-    return known.error();
   if (all.to_record().size() > shard::shared_records::value_max)
     return invalid(
       "the settings that are changed over the API may take at most 256KB in "
@@ -114,12 +66,10 @@ base::result<void> check_on_others(operation_runner& runner,
                                    const std::string& caller,
                                    const server::changed_settings& all) {
   std::vector<std::string> problems;
-  if (actors::has_feature(runner.node().shared(),
-                          base::features::cluster_settings))
-    for (const auto& reply :
-         runner.gather(check_changed_settings{all.to_record()}, caller))
-      if (reply.result)
-        add_problems(problems, reply, *reply.result);
+  for (const auto& reply :
+       runner.gather(check_changed_settings{all.to_record()}, caller))
+    if (reply.result)
+      add_problems(problems, reply, *reply.result);
   return refuse_for(problems);
 }
 

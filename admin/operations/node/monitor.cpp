@@ -2,7 +2,6 @@
 
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/shards/node_storage.hpp"
-#include "base/features/access_rates.hpp"
 #include "base/version.hpp"
 #include "server/monitoring/process_figures.hpp"
 #include "server/text/json_fields.hpp"
@@ -174,8 +173,6 @@ void monitor::sample_access(
 
 json::object monitor::access_rates(server::chain_kind kind,
                                    const std::string& id) const {
-  if (!actors::has_feature(node_.shared(), base::features::access_rates))
-    return {};
   const std::lock_guard lock(mutex_);
   const auto found = access_.find({kind, id});
   const auto rate =

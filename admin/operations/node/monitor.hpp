@@ -70,8 +70,7 @@ public:
   void add_peaks(boost::json::object& stats);
   /// Updates the rates of logins and ACL checks.
   void sample_access(const std::vector<server::backend_report>& backends);
-  /// `rate`, `rate_max` and `rate_last5m`, or nothing before cluster
-  /// version 11.
+  /// `rate`, `rate_max` and `rate_last5m`.
   /// @param id  of a back end, or empty for the whole chain
   boost::json::object access_rates(server::chain_kind kind,
                                    const std::string& id) const;

@@ -115,12 +115,10 @@ json::array report_rows(const control_context& context, report_kind kind,
         .parent_path()
         .string();
     history->add_peaks(figures["stats"].as_object());
+    auto& rates = figures["rates"].emplace_object();
     for (const auto chain : {server::chain_kind::authentication,
                              server::chain_kind::authorization})
-      if (auto rates = history->access_rates(chain, {}); !rates.empty())
-        figures.emplace("rates", json::object{})
-          .first->value()
-          .as_object()[server::chain_name(chain)] = std::move(rates);
+      rates[server::chain_name(chain)] = history->access_rates(chain, {});
   }
   return {std::move(figures)};
 }
@@ -215,14 +213,6 @@ operation_result list_alarms::run(const control_context& context) const {
                                   : node.alarms.active()));
 }
 
-operation_result
-clear_alarm_history::run(const control_context& context) const {
-  auto& board = context.node.alarms();
-  board.set_history(0);
-  board.set_history(context.broker.settings().alarms.history);
-  return json::value(json::array{});
-}
-
 operation_result end_alarm::run(const control_context& context) const {
   json::array rows;
   rows.push_back(json::object{
@@ -312,8 +302,8 @@ operation_result list_backlog::run(const operation_context& context) const {
 
 operation_list node_report_operations() {
   return entries_of<node_status, list_metrics, node_report, list_refusals,
-                    list_alarms, clear_alarm_history, end_alarm, list_hops,
-                    list_slow_subscribers, show_top, list_backlog>;
+                    list_alarms, end_alarm, list_hops, list_slow_subscribers,
+                    show_top, list_backlog>;
 }
 
 } // namespace troupe::admin::ops

@@ -56,13 +56,6 @@ struct list_alarms {
 };
 BOOST_DESCRIBE_STRUCT(list_alarms, (), (history))
 
-struct clear_alarm_history {
-  static constexpr operation_traits traits{.name = "alarms clear-history",
-                                           .scope = operation_scope::rows,
-                                           .changes = true};
-  operation_result run(const control_context& context) const;
-};
-
 /// Returns one row, `{"ended":true}` if the alarm was active on the node.
 struct end_alarm {
   static constexpr operation_traits traits{

@@ -8,9 +8,9 @@ import type { Answer } from "../useAnswer";
 
 export const POLL_MS = 10_000;
 
-/** The key lacks the route's scope, or the upgrade that brings the route is not finalized. */
+/** The key lacks the route's scope. */
 export function isWithheld(error: Error | undefined): boolean {
-  return error instanceof CallError && (error.status === 403 || error.status === 409);
+  return error instanceof CallError && error.status === 403;
 }
 
 /** @param to  the page that the title links to

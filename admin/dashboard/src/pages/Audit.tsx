@@ -44,7 +44,6 @@ function Action({ of }: { of: Change }) {
   );
 }
 
-/** It shows nothing until an upgrade is finalized. */
 function Verification() {
   const { value } = useAnswer<Reply<"GET /audit/status">>("audit/status", 60_000);
   const [outcome, show] = useState<"running" | number | Error>();
