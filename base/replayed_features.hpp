@@ -54,7 +54,7 @@ inline constexpr replayed_feature restored_writers{9};
 inline constexpr replayed_feature encrypted_audit_files{10};
 inline constexpr replayed_feature log_segments{10};
 inline constexpr replayed_feature topic_keys{10};
-/// Earlier programs expect sixteen shards unless `shards.count` is set.
-inline constexpr replayed_feature single_shard{11};
+/// Earlier programs would vote by a log that a repair has shortened.
+inline constexpr replayed_feature votes_during_repairs{11};
 
 } // namespace troupe::base::features

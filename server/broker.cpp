@@ -271,8 +271,7 @@ void broker::start(operator_interfaces& operators) {
       }
     rules_ = std::make_shared<rules::sinks::rule_service>(*node_);
     rules_->dead_letters().set_max_bytes(dead_letter_limit_of(settings_));
-    rules_->dead_letters().set_poison_aside(
-      settings_.durable.set_poison_aside, settings_.durable.reorder_for_poison);
+    rules_->dead_letters().set_poison_aside(settings_.durable.set_poison_aside);
     start_wait_.set(
       "waiting until the rules of the configuration file are in force");
     if (const auto started =

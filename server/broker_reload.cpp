@@ -106,8 +106,7 @@ std::vector<std::string> broker::put_in_force(const config::settings& now,
   node_->set_observation(observation_of(now));
   node_->set_client_news(client_news_of(now));
   rules_->dead_letters().set_max_bytes(dead_letter_limit_of(now));
-  rules_->dead_letters().set_poison_aside(now.durable.set_poison_aside,
-                                          now.durable.reorder_for_poison);
+  rules_->dead_letters().set_poison_aside(now.durable.set_poison_aside);
   // The level of `troupe ctl log level` outlasts changes of other sections.
   if (is_reload || std::ranges::any_of(changes, [](const auto& x) {
         return x.key.starts_with("log.");

@@ -18,8 +18,7 @@ inline bool is_inbound_survey(const publish_command& x) noexcept {
   return x.inbound && x.message->topic() == inbound_survey_topic;
 }
 
-/// Cluster version 10 has probes instead of surveys. The answer is `success` if
-/// the shard knows the `inbound`, and otherwise `packet_identifier_not_found`.
+/// Only the logs of cluster version 10 have probes, which publish nothing.
 inline bool is_inbound_probe(const publish_command& x) noexcept {
   return x.inbound && x.message->topic() == inbound_probe_topic;
 }

@@ -55,6 +55,7 @@ enum class rule : std::uint8_t {
   slots_drain_first, ///< before a group's queue moves them to another member
   repairs_remember_ends, ///< a repaired replica votes by its former log's end
   recalls_need_a_cause,  ///< a group takes nothing back from working members
+  witnesses_keep_order,  ///< a suspect is passed only as I13 and I14 allow
 };
 
 // Only rules.cpp depends on TROUPE_PLANTED_FAULTS, so that the package shares

@@ -60,8 +60,7 @@ shard::presence_command presence_of(const connection& client, bool is_online) {
 
 /// Whether the shard has to decide if the connection's events are outdated.
 bool asks_shard(const connection& client) {
-  auto& node = client.here().shared();
-  return client.announces() || (node.clustered() && node.news.is_ordered(node));
+  return client.announces() || client.here().shared().clustered();
 }
 
 void publish_presence(const connection& client,
@@ -191,7 +190,7 @@ void disconnected(const connection& client, const client_view& view,
   // Only the shard knows whether a stalled node's client is online elsewhere.
   const bool is_doubted =
     claim == claim_result::lost
-    || (on.shared().clustered() && asks_shard(client)
+    || (on.shared().clustered()
         && (why.is_fenced || news.may_be_outdated(on.now())));
   if (claim == claim_result::lost) {
     // The client is connected elsewhere, and must not appear to be offline.

@@ -4,7 +4,6 @@
 #include "actors/clients/groups/suspect_table.hpp"
 #include "actors/clients/login/fresh_claims.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
-#include "base/features/connects.hpp"
 #include "protocol/safe_text.hpp"
 
 #include <algorithm>
@@ -96,13 +95,6 @@ bool client_news::is_stored(const reactor& on) const noexcept {
 bool client_news::is_stored_now(reactor& on) const noexcept {
   return is_stored(on)
          && !on.shared().disk_full.load(std::memory_order_relaxed);
-}
-
-bool client_news::is_ordered(const shared_state& node) {
-  if (!is_ordered_.load(std::memory_order_relaxed)
-      && has_feature(node, base::features::ordered_presence))
-    is_ordered_ = true;
-  return is_ordered_.load(std::memory_order_relaxed);
 }
 
 void client_news::note_lease(protocol::time_point asked) noexcept {

@@ -18,7 +18,6 @@ namespace troupe::actors {
 
 class connection;
 class reactor;
-struct shared_state;
 
 /// Clients that the log tells of.
 enum class client_lines : std::uint8_t {
@@ -61,8 +60,6 @@ public:
   bool is_stored(const reactor& on) const noexcept;
   /// Like `is_stored`, but false while the disk is full.
   bool is_stored_now(reactor& on) const noexcept;
-  /// Whether the shards have `features::ordered_presence`.
-  bool is_ordered(const shared_state& node);
 
   /// A majority has answered what this node asked at that time. For one thread.
   void note_lease(protocol::time_point asked) noexcept;
@@ -76,7 +73,6 @@ private:
   void add(reactor& on, std::string_view topic, std::string_view payload,
            shard::presence_command& report) const;
 
-  std::atomic<bool> is_ordered_{false};
   std::atomic<protocol::time_point> current_until_{protocol::time_point::max()};
   protocol::time_point last_lease_ = protocol::time_point::min();
   std::atomic<client_lines> log_{client_lines::all};

@@ -5,7 +5,6 @@
 #include "actors/routing/metadata/record_table.hpp"
 #include "actors/shards/reactor.hpp"
 #include "auth/acl_json.hpp"
-#include "base/features/version_8.hpp"
 
 namespace troupe::actors {
 
@@ -202,7 +201,7 @@ ensure_group_paths(shared_state& node, const std::vector<std::string>& paths,
   // further round.
   constexpr auto rounds_max = 4 * devices::device_group::levels_max;
   const auto& catalog = node.devices->catalog;
-  auto progress = require_feature(node, base::features::devices);
+  base::result<void> progress;
   for (std::size_t round = 0;; ++round) {
     if (progress && round == rounds_max)
       progress = base::error{base::error_kind::conflict,

@@ -4,7 +4,6 @@
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/shards/reactor.hpp"
 #include "actors/shards/reactor_calls.hpp"
-#include "base/features/version_8.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -121,7 +120,7 @@ base::result<void> may_propose_change(const shared_state& node,
     return base::error{base::error_kind::unavailable,
                        "this node reaches no majority of the cluster; check "
                        "`troupe ctl cluster status`, and try again"};
-  return require_feature(node, base::features::devices);
+  return {};
 }
 
 shard_request request_for_change(shared_state& node, shard_change&& change) {
@@ -203,8 +202,6 @@ device_store::apply_all(std::vector<shard_change> changes) const {
 }
 
 base::result<void> device_store::mirror_old_subscriptions() const {
-  if (auto active = require_feature(node_, base::features::devices); !active)
-    return active;
   // Each page reads all durable subscriptions of its shard.
   const shard_queries queries{node_, {.timeout = std::chrono::minutes{1}}};
   for (std::size_t i = 0; i < shard_count(); ++i) {

@@ -2,7 +2,6 @@
 
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/shards/shared_state.hpp"
-#include "base/features/version_8.hpp"
 
 #include <algorithm>
 #include <deque>
@@ -22,9 +21,6 @@ void lower_page_end(std::string& end, const std::string& other) {
 
 base::result<std::vector<std::optional<std::string>>>
 device_row_reader::values(const std::vector<address>& addresses) const {
-  if (const auto active = require_feature(node_, base::features::devices);
-      !active)
-    return active.error();
   std::vector<std::optional<std::string>> found(addresses.size());
   // The places in `addresses` that each shard has not answered yet.
   std::vector<std::deque<std::size_t>> open(node_.shard_count());
@@ -64,9 +60,6 @@ device_row_reader::values(const std::vector<address>& addresses) const {
 }
 
 base::result<device_row_page> device_row_reader::scan(row_scan range) const {
-  if (const auto active = require_feature(node_, base::features::devices);
-      !active)
-    return active.error();
   auto& prefixes = range.prefixes;
   std::erase_if(prefixes, [&range](const std::string& prefix) {
     return key_after_prefix(prefix) <= range.after;
@@ -116,8 +109,6 @@ base::result<device_row_page> device_row_reader::scan(row_scan range) const {
 base::result<void>
 device_row_reader::visit_all(const std::string& prefix,
                              const row_visitor& visit) const {
-  if (auto active = require_feature(node_, base::features::devices); !active)
-    return active;
   std::vector<std::pair<std::uint16_t, device_scan_query>> asked(
     node_.shard_count());
   for (std::size_t i = 0; i < asked.size(); ++i) {

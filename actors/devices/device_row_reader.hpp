@@ -12,8 +12,7 @@
 
 namespace troupe::actors {
 
-/// Splits large reads into queries, and asks the shards in parallel. It blocks,
-/// and fails with `conflict` before the feature `devices`.
+/// Splits large reads into queries, and asks the shards in parallel. It blocks.
 class device_row_reader {
 public:
   /// A shard, and a key from devices/row_keys.hpp.

@@ -6,7 +6,6 @@
 #include "actors/options/access_control.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/shards/shared_state.hpp"
-#include "base/features/version_8.hpp"
 #include "devices/row_keys.hpp"
 #include "shard/devices/device_codec.hpp"
 
@@ -358,22 +357,12 @@ device_store::count_kinds(std::string_view tenant) const {
 }
 
 std::vector<base::result<device_status>> device_store::status() const {
-  std::vector<base::result<device_status>> results;
-  if (const auto active = require_feature(node_, base::features::devices))
-    results = shard_queries{node_, options_}.ask_all(device_status_query{});
-  else
-    results.assign(shard_count(), active.error());
-  return results;
+  return shard_queries{node_, options_}.ask_all(device_status_query{});
 }
 
 std::vector<base::result<std::optional<devices::job_progress>>>
 device_store::progress(std::string_view job) const {
   std::vector<base::result<std::optional<devices::job_progress>>> results;
-  if (const auto active = require_feature(node_, base::features::devices);
-      !active) {
-    results.assign(shard_count(), active.error());
-    return results;
-  }
   device_values_query query;
   query.keys.push_back(devices::row_key(devices::row_kind::job_progress, job));
   results.reserve(shard_count());

@@ -16,7 +16,7 @@
 
 namespace troupe::actors {
 
-// ---- without waiting, on any thread, once the feature `devices` is active ---
+// ---- without waiting, on any thread ---------------------------------------
 
 using device_lookup = base::result<std::optional<devices::device>>;
 /// Reads the current row, and waits for a leader as long as a login may take.
@@ -49,8 +49,8 @@ struct device_page {
 using shard_change = std::pair<std::uint16_t, devices::change>;
 using counts_by_name = std::map<std::string, devices::device_counts>;
 
-/// Not for reactors. Before the feature `devices`, every call fails with
-/// `conflict`. A change that fails with `unavailable` may still be applied.
+/// Not for reactors. A change that fails with `unavailable` may still be
+/// applied.
 class device_store {
 public:
   explicit device_store(shared_state& node, const query_options& options = {})
@@ -126,7 +126,7 @@ public:
   std::vector<base::result<std::optional<devices::job_progress>>>
   progress(std::string_view job) const;
 
-  /// Makes the durable subscriptions from before the feature `devices` receive
+  /// Makes the durable subscriptions that were stored before version 8 receive
   /// answers. It must succeed before the first kind is created, and again
   /// before the first device with a dotted name.
   base::result<void> mirror_old_subscriptions() const;

@@ -6,7 +6,6 @@
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/routing/metadata/record_table.hpp"
 #include "actors/shards/shared_state.hpp"
-#include "base/features/version_9.hpp"
 #include "devices/job_offer.hpp"
 #include "devices/scoped_name.hpp"
 
@@ -84,9 +83,7 @@ base::result<devices::firmware_file> find_file(const shared_state& node,
 
 std::string file_record_name(const shared_state& node, std::string_view name,
                              std::string_view owner) {
-  if (!has_feature(node, base::features::scoped_names))
-    return std::string{name};
-  // A file from before that feature stays in its record.
+  // A tenant's file that an earlier release has stored stays in its record.
   if (const auto plain =
         node.records.find(std::string{devices::file_records}.append(name)))
     if (const auto record = devices::parse_file_record(name, plain->value);

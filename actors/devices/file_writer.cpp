@@ -5,7 +5,6 @@
 #include "actors/devices/scoped_records.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/shards/shared_state.hpp"
-#include "base/features/version_8.hpp"
 #include "base/secrets.hpp"
 #include "protocol/safe_text.hpp"
 
@@ -126,8 +125,6 @@ void file_writer::measure_others() {
 }
 
 base::result<void> file_writer::begin() {
-  if (auto usable = require_feature(node_, base::features::devices); !usable)
-    return usable;
   if (!devices::is_file_name(request_.name))
     return base::error{
       base::error_kind::invalid,

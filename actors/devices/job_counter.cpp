@@ -62,7 +62,7 @@ base::result<std::uint64_t> count_target(shared_state& node,
 }
 
 job_counter::job_counter(shared_state& node, const device_store& store,
-                         const devices::job& subject, bool writes_roster)
+                         const devices::job& subject)
   : store_(store),
     stages_(subject,
             [&node](const std::string& id) {
@@ -73,8 +73,7 @@ job_counter::job_counter(shared_state& node, const device_store& store,
     cursors_(store.shard_count()) {
   count_.stage_sizes.resize(subject.stages.size());
   // With a name of its own, the roster gets no entry from a former leader.
-  if (writes_roster)
-    count_.roster = base::to_hex(base::random_bytes(8));
+  count_.roster = base::to_hex(base::random_bytes(8));
 }
 
 base::result<bool> job_counter::advance() {
@@ -107,8 +106,7 @@ base::result<void> job_counter::read_page(std::uint16_t shard) {
     if (is_from_index && std::binary_search(listed.begin(), listed.end(), name))
       continue;
     names.push_back(name);
-    if (const auto stage = stages_.find(name, found->groups[i]);
-        stage && !count_.roster.empty())
+    if (const auto stage = stages_.find(name, found->groups[i]))
       staged.emplace(name, *stage);
   }
   if (auto dropped = reader_.drop_queued(job_, names); !dropped)

@@ -17,12 +17,11 @@ base::result<std::uint64_t> count_target(shared_state& node,
                                          const devices::job& subject);
 
 /// Counts the target's devices that have no execution, by reading each of them.
-/// Its positions are only in memory. It blocks.
+/// It lists them in a new roster. Its positions are only in memory. It blocks.
 class job_counter {
 public:
-  /// @param writes_roster  lists the devices in a new roster.
   job_counter(shared_state& node, const device_store& store,
-              const devices::job& subject, bool writes_roster);
+              const devices::job& subject);
 
   /// Reads the next page of each shard. It may be repeated after an error.
   /// @returns whether all shards are counted.

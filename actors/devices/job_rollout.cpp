@@ -6,7 +6,6 @@
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/routing/metadata/record_table.hpp"
 #include "actors/shards/shared_state.hpp"
-#include "base/features/approvals.hpp"
 #include "devices/job_controller.hpp"
 #include "devices/job_proposal.hpp"
 #include "devices/row_keys.hpp"
@@ -207,8 +206,6 @@ void job_rollout::count(const devices::job& subject,
   if (!survey.is_current())
     return;
   const bool has_roster = !subject.approval.roster.empty();
-  const bool keeps_rosters =
-    has_roster || has_feature(node_, base::features::job_rosters);
   const auto executions = survey.totals().total();
   devices::roster_count reach;
   if (subject.target.where.empty() && executions == 0 && !has_roster
@@ -219,7 +216,7 @@ void job_rollout::count(const devices::job& subject,
     reach.devices = *counted;
   } else {
     if (!counter_)
-      counter_.emplace(node_, store_, subject, keeps_rosters);
+      counter_.emplace(node_, store_, subject);
     const auto is_complete = counter_->advance();
     if (!result.check(is_complete))
       return check_condition(subject, result);
@@ -239,7 +236,7 @@ void job_rollout::count(const devices::job& subject,
     devices::conclude_roster(next, reach, limit, *beside);
   } else {
     devices::conclude_count(next, reach.devices, limit, *beside);
-    if (keeps_rosters && devices::is_subject_to_approval(next)) {
+    if (devices::is_subject_to_approval(next)) {
       counter_.reset();
       must_read_devices_ = result.has_more = true;
       return;
@@ -270,11 +267,10 @@ bool job_rollout::queue(const devices::job& subject,
       room =
         approval.devices - std::min(approval.devices, survey.totals().total());
   }
-  // The approval is from before the cluster had rosters.
+  // An earlier release may have stored the approval.
   const bool lacks_roster =
     approval.status == devices::approval_status::approved
-    && approval.roster.empty()
-    && has_feature(node_, base::features::job_rosters);
+    && approval.roster.empty();
   if (is_queued || (!lacks_roster && !devices::needs_count(subject, limit))) {
     const auto met = queuer_.queue(subject, shards, room, result);
     if (!met.lacks_room && met.unapproved.size() <= approval.spare_devices) {

@@ -8,8 +8,6 @@
 #include "actors/routing/metadata/record_table.hpp"
 #include "actors/routing/metadata/restore_drill.hpp"
 #include "actors/shards/shared_state.hpp"
-#include "base/features/version_8.hpp"
-#include "base/features/version_9.hpp"
 #include "devices/catalog.hpp"
 #include "devices/job_controller.hpp"
 
@@ -129,9 +127,6 @@ base::result<void> discard_job(shared_state& node,
 base::result<devices::job> find_job(const shared_state& node,
                                     std::string_view id,
                                     std::string_view tenant) {
-  if (const auto usable = require_feature(node, base::features::devices);
-      !usable)
-    return usable.error();
   auto found = jobs_named(node, id);
   std::erase_if(found, [](const devices::job& one) { return one.is_deleted; });
   return choose_named(std::move(found), tenant, "job", id);
@@ -155,9 +150,6 @@ std::vector<devices::job> list_jobs(const shared_state& node,
 
 base::result<devices::job> create_job(shared_state& node,
                                       devices::job subject) {
-  if (const auto usable = require_feature(node, base::features::devices);
-      !usable)
-    return usable.error();
   if (approval_limit(node.records, subject.tenant))
     subject.approval.status = devices::approval_status::counting;
   subject.revision = 0;
@@ -166,8 +158,7 @@ base::result<devices::job> create_job(shared_state& node,
     static_cast<std::uint32_t>(std::chrono::ceil<std::chrono::seconds>(
                                  node.options.device_limits.url_lifetime)
                                  .count());
-  if (has_feature(node, base::features::scoped_names))
-    subject.id = devices::scoped_name(subject.id, subject.tenant);
+  subject.id = devices::scoped_name(subject.id, subject.tenant);
   if (const auto available = check_job_name(node, subject); !available)
     return available.error();
   if (const auto allowed = check_job_limits(node, subject); !allowed)

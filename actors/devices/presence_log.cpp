@@ -3,7 +3,6 @@
 #include "actors/devices/device_store.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/shards/reactor.hpp"
-#include "base/features/version_9.hpp"
 #include "devices/row_keys.hpp"
 
 #include <chrono>
@@ -95,8 +94,7 @@ void presence_log::propose(shared_state& node) {
 void note_on_timelines(shared_state& node,
                        std::vector<devices::timeline_note> notes) {
   // A node without a majority would pile the proposals up.
-  if (!notes.empty() && node.has_devices.load() && !node.cut_off.load()
-      && has_feature(node, base::features::timelines))
+  if (!notes.empty() && node.has_devices.load() && !node.cut_off.load())
     node.reactors.front()->post([&node, all = std::move(notes)]() mutable {
       propose_by_shard<devices::note_events>(*node.reactors.front(),
                                              std::move(all));

@@ -34,7 +34,7 @@ private:
 };
 
 /// Proposes the events to the shards of their devices, and does not wait. It
-/// does nothing without devices, or before the feature `timelines`.
+/// does nothing without devices.
 void note_on_timelines(shared_state& node,
                        std::vector<devices::timeline_note> notes);
 

@@ -3,7 +3,6 @@
 #include "actors/devices/device_row_reader.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/shards/shared_state.hpp"
-#include "base/features/version_9.hpp"
 #include "devices/row_keys.hpp"
 #include "shard/devices/device_codec.hpp"
 #include "shard/split/split_record.hpp"
@@ -81,9 +80,6 @@ base::result<void> erase_receipts_in(shared_state& node, std::uint16_t number,
 
 base::result<std::optional<devices::receipt>>
 find_receipt(shared_state& node, const devices::receipt_id& id) {
-  if (const auto active = require_feature(node, base::features::receipts);
-      !active)
-    return active.error();
   // A call that is repeated after a split names the topic's new shard.
   auto found = read_receipts(
     node, id.shard() != 0 && node.records.find(shard::split_record::key)
@@ -102,9 +98,6 @@ base::result<device_page<devices::receipt>>
 scan_receipts(shared_state& node, std::string_view client_id,
               std::string_view tenant, std::string_view after,
               std::size_t limit) {
-  if (const auto active = require_feature(node, base::features::receipts);
-      !active)
-    return active.error();
   if (!after.empty() && !is_receipt_position(after))
     return base::error{base::error_kind::invalid,
                        "the cursor is not valid; pass the meta.cursor of the "
@@ -134,8 +127,6 @@ scan_receipts(shared_state& node, std::string_view client_id,
 
 base::result<void> erase_receipts_of(shared_state& node,
                                      const std::string& tenant) {
-  if (!has_feature(node, base::features::receipts))
-    return {};
   std::vector<device_row_reader::address> addresses;
   addresses.reserve(node.shard_count());
   for (std::size_t i = 0; i < node.shard_count(); ++i)

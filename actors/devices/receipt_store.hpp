@@ -10,8 +10,7 @@
 
 namespace troupe::actors {
 
-// An empty `tenant` sees all receipts. Before the feature `receipts`, reads
-// fail with `conflict`.
+// An empty `tenant` sees all receipts.
 
 /// An ID that was only given for an idempotency key has no receipt.
 base::result<std::optional<devices::receipt>>

@@ -27,7 +27,7 @@ struct Request {
   wantsFrame @11 :Bool;
   round @12 :UInt64;
   term @13 :UInt64;
-  timeUs @14 :Int64; # from cluster version 10 on
+  timeUs @14 :Int64;
 }
 
 struct PublicationBatch {
@@ -43,13 +43,13 @@ struct PublicationBatch {
   repeated @8 :UInt64;
   numbers @9 :List(UInt64); # ascending, one for each message
   messages @10 :List(Common.Message);
-  publishers @11 :List(UInt64); # as in LogEntry; from cluster version 11 on
+  publishers @11 :List(UInt64); # as in LogEntry
 }
 
 struct RouteChange {
   route @0 :UInt64;
   adds @1 :Bool;
-  qos0 @2 :Bool; # all its subscriptions have QoS 0; older leaders ignore it
+  qos0 @2 :Bool; # all its subscriptions have QoS 0
 }
 
 struct Read {
@@ -63,8 +63,8 @@ struct Read {
       only @5 :List(UInt64); # ascending
       shareName @6 :Data;
       filter @7 :Data;
-      onlyInspects @14 :Bool; # from cluster version 10 on
-      separatesCopies @15 :Bool; # from cluster version 11 on
+      onlyInspects @14 :Bool;
+      separatesCopies @15 :Bool;
       mountSize @16 :UInt16; # a leader of version 12 ignores it
     }
     retained :group {
@@ -82,7 +82,6 @@ enum ClaimStep {
   grant @0;
   logNow @1;
   withdraw @2;
-  # From cluster version 9 on:
   verify @3;
   recall @4;
 }
@@ -95,7 +94,7 @@ struct EarlyClaim {
   who @4 :Common.ClientRef;
   user @5 :Common.SessionUser;
   eventTopic @6 :Data;
-  order @7 :Common.ConnectOrder; # counts from cluster version 11; may be null
+  order @7 :Common.ConnectOrder; # may be null
 }
 
 struct Frame {
@@ -113,8 +112,8 @@ struct Frame {
   items @10 :List(Item);
   round @11 :UInt64;
   congested @12 :Bool;
-  timeUs @13 :Int64; # from cluster version 10 on
-  prefersLog @14 :Bool; # from cluster version 11 on
+  timeUs @13 :Int64;
+  prefersLog @14 :Bool;
 }
 
 struct Item {
@@ -158,7 +157,7 @@ struct Item {
     publicationsFinished @28 :PublicationsFinished;
     copiesMissed @29 :Void;
     doubtedLease @30 :GroupMessage; # without a message
-    deliveryNote :group { # from cluster version 10 on
+    deliveryNote :group {
       node @31 :UInt32;
       index @32 :UInt64;
       done @33 :Bool;
@@ -222,16 +221,13 @@ struct Event {
     retainedPage @19 :RetainedPage;
     queryAnswer @20 :Queries.Answer; # only in a readAnswer
     earlyGrant @22 :UInt64; # the epoch; only in the readAnswer of a claim
-    # From cluster version 8 on:
     deviceReply @23 :Devices.Reply;
     deviceRevoked @24 :Void;
-    # From cluster version 9 on:
     recalledGrant @25 :Grant; # without `who` and `client`
-    # From cluster version 11 on:
     inboundSurveyed :group {
       shard @26 :UInt16;
       packetIdentifiers @27 :List(UInt16);
-      digests @28 :List(UInt64); # one for each; from cluster version 12 on
+      digests @28 :List(UInt64); # one for each
     }
   }
 }
@@ -274,7 +270,7 @@ struct GroupMessage {
   shard @3 :UInt16;
   sequence @4 :UInt64;
   failures @5 :UInt32;
-  # From cluster version 11 on; see `lease_terms`:
+  # See `lease_terms`:
   member @6 :UInt64;
   limit @7 :UInt32;
   pressed @8 :Bool;
@@ -295,7 +291,6 @@ struct Reset {
   fences @1 :UInt16;
   gap @2 :Bool;
   ended @3 :Bool;
-  # From cluster version 9 on:
   fenced @4 :List(UInt64);
   forwarded @5 :List(Common.Cursor);
 }
@@ -310,8 +305,8 @@ struct LostConnection {
   node @0 :UInt32;
   clientId @1 :Data;
   userName @2 :Data;
-  takenOver @3 :Bool;
-  ageMs @4 :Int64;
+  takenOver @3 :Bool; # unused
+  ageMs @4 :Int64;    # unused
 }
 
 struct MetadataRecord {

@@ -214,16 +214,13 @@ read_metadata_snapshot(feed_wire::MetadataSnapshot::Reader from,
   for (const auto one : shard::checked(from.getRecords(), in)) {
     auto key = feed_string(one.getKey());
     auto record = read_metadata(one);
-    if (!shard::shared_records::is_packed(key)) {
+    if (!shard::shared_records::is_packed(key))
       records->emplace(std::move(key), std::move(record));
-      continue;
-    }
-    if (x.packed.blocks().empty())
-      x.sends_blocks = record.revision == 0;
-    if (x.sends_blocks)
+    else if (record.revision == 0)
       x.packed.append({std::move(key), std::move(record.value)});
     else
-      x.packed.put({key, record.revision, record.value});
+      throw shard::record_error{
+        "a metadata snapshot has a user outside a block"};
   }
   return x;
 }
@@ -369,8 +366,7 @@ feed_item read_item(feed_wire::Item::Reader from, shard::node_life life,
   case feed_wire::Item::LOST_CONNECTION: {
     const auto at = from.getLostConnection();
     return lost_connection{at.getNode(), feed_string(at.getClientId()),
-                           feed_string(at.getUserName()), at.getTakenOver(),
-                           std::chrono::milliseconds{at.getAgeMs()}};
+                           feed_string(at.getUserName())};
   }
   case feed_wire::Item::METADATA_CHANGE:
     return read_metadata_change(from.getMetadataChange());

@@ -305,21 +305,11 @@ struct item_writer {
   void operator()(const metadata_snapshot& x) {
     auto at = to.initMetadataSnapshot();
     at.setIndex(x.index);
-    std::vector<std::pair<std::string, shard::shared_record>> unpacked;
-    for (base::packed_map::cursor one{x.packed}; one && !x.sends_blocks;
-         one.next())
-      unpacked.emplace_back(
-        one->key, shard::shared_record{one->revision, std::string{one->value}});
-    auto records = at.initRecords(
-      size_of(*x.records)
-      + (x.sends_blocks ? size_of(x.packed.blocks()) : size_of(unpacked)));
+    auto records =
+      at.initRecords(size_of(*x.records) + size_of(x.packed.blocks()));
     unsigned next = 0;
     for (const auto& record : *x.records)
       write_metadata(records[next++], record.first, &record.second);
-    for (const auto& record : unpacked)
-      write_metadata(records[next++], record.first, &record.second);
-    if (!x.sends_blocks)
-      return;
     for (const auto& block : x.packed.blocks()) { // with the revision 0
       records[next].setKey(feed_data(block->first_key));
       records[next++].setValue(feed_data(block->bytes));
@@ -359,8 +349,6 @@ struct item_writer {
     at.setNode(x.node);
     at.setClientId(feed_data(x.client_id));
     at.setUserName(feed_data(x.user_name));
-    at.setTakenOver(x.taken_over);
-    at.setAgeMs(x.age.count());
   }
   void operator()(const metadata_change& x) {
     auto at = to.initMetadataChange();

@@ -103,9 +103,7 @@ struct forward_applied {
 struct lost_connection {
   std::uint32_t node = 0; ///< that had the connection
   std::string client_id;
-  std::string user_name;            ///< empty: none
-  bool taken_over = false;          ///< before its node was declared dead
-  std::chrono::milliseconds age{0}; ///< since it lost its session
+  std::string user_name; ///< empty: none
 };
 /// The last item of each entry that the node has proposed.
 struct entry_outcome {
@@ -150,7 +148,6 @@ struct metadata_snapshot {
   shard::log_index index = 0;
   std::shared_ptr<const shard::shared_records::table> records;
   base::packed_map packed{};
-  bool sends_blocks = false; ///< instead of each packed record
 };
 
 // ---- for all nodes ---------------------------------------------------------

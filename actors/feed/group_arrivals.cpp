@@ -19,13 +19,6 @@ group_arrivals::progress group_arrivals::add(group_message&& what,
   return advance(at, state);
 }
 
-group_arrivals::progress group_arrivals::resume(const std::string& share_name,
-                                                const std::string& filter,
-                                                members state) {
-  const auto at = groups_.find({share_name, filter});
-  return at == groups_.end() ? progress{} : advance(at, state);
-}
-
 group_arrivals::progress group_arrivals::supply(const shard::fetch_read& read,
                                                 const shard::fetched_page& page,
                                                 members state) {
@@ -60,8 +53,6 @@ group_arrivals::progress group_arrivals::supply(const shard::fetch_read& read,
 group_arrivals::progress group_arrivals::advance(group_map::iterator at,
                                                  members state) {
   progress next;
-  if (state == members::full)
-    return next;
   auto& waiting = at->second.waiting;
   if (state == members::gone)
     for (auto& x : std::exchange(waiting, {})) {

@@ -14,9 +14,8 @@ namespace troupe::actors {
 
 /// The feed only names a group's message if the leader does not have it in
 /// memory. The node then reads it, and the group's later messages wait behind
-/// it. They also wait here while the members are full. A payload beyond
-/// `bytes_max` is dropped, and read again when its turn has come. Not
-/// thread-safe.
+/// it. A payload beyond `bytes_max` is dropped, and read again when its turn
+/// has come. Not thread-safe.
 class group_arrivals {
 public:
   static constexpr std::size_t read_max = 256; ///< messages
@@ -24,7 +23,7 @@ public:
   static constexpr std::size_t bytes_max = std::size_t{16} << 20;
 
   /// The state of a group's members on this node.
-  enum class members : std::uint8_t { ready, full, gone };
+  enum class members : std::uint8_t { ready, gone };
 
   struct progress {
     /// To be delivered in this order. Null messages are gone from the shard.
@@ -40,9 +39,6 @@ public:
   progress supply(const shard::fetch_read& read,
                   const shard::fetched_page& page,
                   members state = members::ready);
-  /// Call when the members may no longer be full.
-  progress resume(const std::string& share_name, const std::string& filter,
-                  members state);
 
 private:
   struct arrival {

@@ -94,9 +94,9 @@ std::vector<client_answer> implied_answers(const shard::log_entry& entry) {
                publish != nullptr && shard::is_inbound_survey(*publish)) {
       answers.push_back({publish->publisher, lost_in_gap});
     } else if (publish != nullptr && publish->publisher) {
-      const bool may_miss_answer =
-        publish->requester != nullptr || publish->tracking != nullptr
-        || publish->writer || shard::is_inbound_probe(*publish);
+      const bool may_miss_answer = publish->requester != nullptr
+                                   || publish->tracking != nullptr
+                                   || publish->writer;
       const bool is_doubted =
         may_miss_answer || publish->delay_seconds != 0 || may_refuse;
       // A client does not learn that a QoS 0 message was refused.

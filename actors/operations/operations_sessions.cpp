@@ -7,7 +7,6 @@
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/routing/shard_queries.hpp"
 #include "actors/shards/reactor_calls.hpp"
-#include "base/features/backlog_inspection.hpp"
 
 #include <algorithm>
 #include <map>
@@ -118,15 +117,13 @@ fetched_page_ptr operations::fetch(const std::string& client_id,
                                    std::uint16_t shard, std::uint64_t after,
                                    std::size_t limit,
                                    std::chrono::milliseconds timeout) const {
-  const bool only_inspects =
-    has_feature(shared_, base::features::backlog_inspection);
   const auto read = [=](reactor& on, client_ref me) {
     shard::fetch_read what;
     what.client_id = client_id;
     what.who = me;
     what.after = after;
     what.limit = limit;
-    what.only_inspects = only_inspects;
+    what.only_inspects = true;
     on.outboxes().to_shard(shard, std::move(what));
   };
   auto said = ask(0, read, timeout);

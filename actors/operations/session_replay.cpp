@@ -22,7 +22,7 @@ std::string_view queue_replayed(session& to, const message_ptr& message) {
   if (to.recovering())
     return "is still resuming its session";
   // A dead letter does not tell for which of the subscriptions it was.
-  const bool separates = to.here().router().separates_copies(to.link(), true);
+  const bool separates = separates_copies(to.link());
   bool is_queued = false;
   for (const auto& one : to.describe_subscriptions())
     if (one.options.maximum_qos != protocol::qos::at_most_once

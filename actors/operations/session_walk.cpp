@@ -6,7 +6,6 @@
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/routing/shard_queries.hpp"
 #include "actors/shards/reactor.hpp"
-#include "base/features/lists.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -65,15 +64,11 @@ base::result<bool> walk_offline(
   shared_state& node, sessions_query query,
   const std::function<bool(const session_page&, sessions_query&)>& take) {
   const shard_queries queries{node, {freshness::current_or_isolated}};
-  const bool can_select = has_feature(node, base::features::list_pages);
   const auto start = query.after;
   bool is_complete = true;
   for (std::size_t index = 0; index < node.shard_count(); ++index)
     for (query.after = start;;) {
-      auto sent = query;
-      if (!can_select)
-        sent.subscriptions = {};
-      auto page = queries.ask(static_cast<std::uint16_t>(index), sent);
+      auto page = queries.ask(static_cast<std::uint16_t>(index), query);
       if (!page)
         return page.error();
       const bool goes_on = take(*page, query);

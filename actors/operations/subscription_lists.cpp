@@ -6,7 +6,6 @@
 #include "actors/operations/session_walk.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/routing/shard_queries.hpp"
-#include "base/features/lists.hpp"
 #include "base/first_rows.hpp"
 
 #include <algorithm>
@@ -375,8 +374,7 @@ find_filters(node& of, const subscription_search& search,
   base::result<void> read;
   if (sample->is_complete)
     page.add_complete(*sample);
-  else if (takes_all && may_estimate && !sample->lacks_index()
-           && has_feature(of.shared(), base::features::list_pages))
+  else if (takes_all && may_estimate && !sample->lacks_index())
     read = page.estimate_offline(of, *sample);
   else
     read = page.scan_offline(of);

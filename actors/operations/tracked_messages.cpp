@@ -3,8 +3,6 @@
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/routing/origins.hpp"
 #include "actors/shards/shared_state.hpp"
-#include "base/features/audit.hpp"
-#include "base/features/version_9.hpp"
 #include "base/secrets.hpp"
 #include "protocol/hash.hpp"
 #include "protocol/topic.hpp"
@@ -109,8 +107,6 @@ base::result<tracking_ptr> make_tracking(const shared_state& node,
   if (checked && wanted.receipt_for)
     checked =
       tracked::check_receipt(*wanted.receipt_for, message, delay_seconds);
-  if (checked)
-    checked = require_feature(node, base::features::receipts);
   if (!checked)
     return checked.error();
 
@@ -121,7 +117,7 @@ base::result<tracking_ptr> make_tracking(const shared_state& node,
                            node.shard_of_topic(message.topic()));
   made.tenant = wanted.tenant;
   made.client_id = wanted.receipt_for.value_or(std::string_view{});
-  if (wanted.receipt_for && has_feature(node, base::features::receipt_senders))
+  if (wanted.receipt_for)
     made.sender = wanted.sender;
   if (wanted.idempotency_key)
     made.fingerprint =

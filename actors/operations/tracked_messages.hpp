@@ -34,8 +34,7 @@ struct tracking_request {
   bool is_empty() const noexcept { return !idempotency_key && !receipt_for; }
 };
 
-/// Fails with `invalid`, or with `conflict` before the feature `receipts`. Any
-/// thread may call it.
+/// Fails with `invalid`. Any thread may call it.
 /// @param wanted  not empty
 base::result<tracking_ptr> make_tracking(const shared_state& node,
                                          const tracking_request& wanted,

@@ -12,7 +12,7 @@ using Devices = import "../../shard/devices.capnp";
 
 struct Query {
   limit @0 :UInt32; # of a page
-  withAges @23 :Bool; # of groups; older programs ignore it
+  withAges @23 :Bool; # of groups
   union {
     status @1 :Void;
     session :group {
@@ -25,7 +25,7 @@ struct Query {
       likeUserName @6 :Data;
       userNames @7 :List(Data);
       tenant @14 :Data;
-      subscriptions @24 :Selection; # from cluster version 12 on; may be null
+      subscriptions @24 :Selection; # may be null
     }
     users @8 :List(Data); # client ids
     delayed :group {
@@ -35,7 +35,6 @@ struct Query {
     }
     groups @12 :GroupName; # the first one
     backlogs @13 :Void;
-    # From cluster version 8 on:
     deviceValues @15 :List(Data); # keys
     deviceScan :group {
       prefixes @16 :List(Data);
@@ -43,11 +42,11 @@ struct Query {
     }
     deviceStatus @18 :Void;
     answerHolds @19 :Data; # after
-    # From cluster version 9 on, each a message of shard/streams.capnp:
+    # Each a message of shard/streams.capnp:
     streamRead @20 :Data;  # ReadQuery
     streamUsage @21 :Data; # UsageQuery
-    audit @22 :Data;       # AuditQuery, from cluster version 10 on
-    filters @25 :Data;     # after; from cluster version 12 on
+    audit @22 :Data;       # AuditQuery
+    filters @25 :Data;     # after
   }
 }
 
@@ -90,7 +89,6 @@ struct Answer {
       next @14 :GroupName; # null at the end
     }
     backlogs @15 :List(Backlog);
-    # From cluster version 8 on:
     deviceValues @16 :List(DeviceValue);
     deviceRows :group {
       rows @17 :List(Devices.Pair); # keys and values
@@ -101,17 +99,17 @@ struct Answer {
       lost @20 :List(Devices.NodeCount); # without their counts
       clockLead @21 :Int64;
       wallTime @22 :Int64;
-      jobChanges @25 :UInt64; # 0 from the programs of cluster version 8
+      jobChanges @25 :UInt64;
     }
     answerHolds :group {
       rows @23 :List(Devices.HeldFilter);
       next @24 :Data;
     }
-    # From cluster version 9 on, each a message of shard/streams.capnp:
+    # Each a message of shard/streams.capnp:
     streamPage @26 :Data;   # Page
     streamUsages @27 :Data; # Usages
-    audit @28 :Data;        # AuditAnswer, from cluster version 10 on
-    filters :group {        # from cluster version 12 on
+    audit @28 :Data;        # AuditAnswer
+    filters :group {
       rows @29 :List(CountedFilter);
       next @30 :Data;
     }
@@ -169,7 +167,6 @@ struct SharedGroup {
   declared @2 :Bool;
   leased @3 :UInt64;
   backlog @4 :UInt64;
-  # 0 from the programs of cluster version 10:
   oldestAgeMs @5 :UInt64;
   keptForMs @6 :UInt64;
 }
@@ -192,7 +189,6 @@ struct Totals {
   fullFilters @4 :List(UInt32); # ascending
   hasEventGroup @5 :Bool;
   tenantSessions @6 :List(Common.TenantCount);
-  # Since cluster version 9:
   tenantUsage @7 :List(Common.TenantUsage); # bytes include the backlog
   tenantRooms @8 :List(Common.TenantRoom);  # those that fill the leader's disk
 }

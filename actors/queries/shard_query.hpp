@@ -84,7 +84,7 @@ struct sessions_query {
   std::size_t limit = page_limits::rows;
   session_filter filter{};
   /// Unless it takes all, a page has only these subscriptions, and only the
-  /// sessions that have any. That needs `features::list_pages`.
+  /// sessions that have any.
   subscription_selection subscriptions{};
 };
 
@@ -97,7 +97,6 @@ struct filter_page {
   std::vector<row> rows{}; ///< by filter
   std::string next{};      ///< the next `after`; empty at the end
 };
-/// It needs `features::list_pages`.
 struct filters_query {
   using answer = filter_page;
   std::string after{};
@@ -173,7 +172,7 @@ struct backlogs_query {
   using answer = largest_backlogs;
 };
 
-// The next four queries need `features::devices`. `device_store` asks them.
+// `device_store` asks the next four queries.
 
 struct device_values {
   /// For the first keys, and for at least one; nullopt: there is no such row.

@@ -91,8 +91,6 @@ struct command_batch {
   std::uint16_t from = 0;
   bool is_for_only_shard = false; ///< in the map by which it was addressed
   std::vector<shard::command> commands;
-  /// The groups for which `group_lines::is_backed_up` has become false.
-  std::vector<shard::filter_name> resumed_groups;
   // In a cluster. They take effect in this order, and wait for no command.
   std::vector<route_change> routes;
   std::vector<feed_barrier> barriers;

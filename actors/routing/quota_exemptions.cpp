@@ -4,7 +4,6 @@
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/shards/node_storage.hpp"
 #include "actors/shards/reactor.hpp"
-#include "base/features/quotas.hpp"
 #include "protocol/client_session.hpp"
 #include "protocol/control_packet.hpp"
 
@@ -33,8 +32,7 @@ bool is_short_of_space(const shared_state& node) {
 
 bool exempts_reply(reactor& on, std::string_view topic, std::size_t bytes) {
   auto& node = on.shared();
-  if (!is_short_of_space(node)
-      || !has_feature(node, base::features::lossless_quotas))
+  if (!is_short_of_space(node))
     return false;
   auto& disk = *node.storage;
   if (disk.options().shares.reply_reserve_bytes == 0)
@@ -78,8 +76,7 @@ bool exempts_reply(reactor& on, std::string_view topic,
 
 bool exempts_events(shared_state& node) {
   return node.storage != nullptr && has_full_receiver(node)
-         && !node.storage->options().shares.skips
-         && has_feature(node, base::features::lossless_quotas);
+         && !node.storage->options().shares.skips;
 }
 
 void renew_reply_reserves(shared_state& node) {

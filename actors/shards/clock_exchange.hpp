@@ -9,11 +9,9 @@
 
 namespace troupe::actors {
 
-/// Returns the time for a peer, in microseconds since 1970, or 0.
+/// Returns the time for a peer, in microseconds since 1970.
 inline std::int64_t time_for_peers(const shard_access& access) {
   auto& node = access.here().shared();
-  if (!node.orders_messages.load(std::memory_order_relaxed))
-    return 0;
   // A shard's time may have got ahead before the nodes shared a clock.
   const auto now =
     std::max(access.here().message_now(), access.state().last_time());

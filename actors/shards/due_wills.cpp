@@ -6,7 +6,6 @@
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/rules/validations.hpp"
 #include "actors/shards/effect_output.hpp"
-#include "base/features/hooks.hpp"
 #include "protocol/origin.hpp"
 #include "protocol/requested_will.hpp"
 #include "shard/will_queue.hpp"
@@ -126,8 +125,7 @@ void due_wills::on_timer() {
 
 void report_unmarked_will(reactor& on, const message_ptr& will) {
   if (!on.hooks_want(hook_point::message_publish)
-      || protocol::hook_mark_of(*will)
-      || !has_feature(on.shared(), base::features::wills_hooked_when_due))
+      || protocol::hook_mark_of(*will))
     return;
   const auto call = std::make_shared<auth::hooks::hook_call>();
   call->request.point = hook_point::message_publish;

@@ -1,7 +1,6 @@
 #include "actors/shards/early_claim_sender.hpp"
 
 #include "actors/routing/metadata/cluster_versions.hpp"
-#include "base/features/version_6.hpp"
 
 namespace troupe::actors {
 
@@ -17,12 +16,9 @@ bool early_claim_sender::may_claim_early(const shard::claim_command& claim) {
   if (!early_claimant::qualifies(claim)
       || reactor_.shared().layout.is_splitting())
     return false;
-  has_feature_ =
-    has_feature_
-    || has_feature(reactor_.shared(), base::features::early_claims);
   // If this node dies, only a logged claim makes another node report the end of
   // the connection to a rule that has seen its beginning.
-  return has_feature_ && !reactor_.rules_want(rule_event::client_disconnected)
+  return !reactor_.rules_want(rule_event::client_disconnected)
          && !reactor_.hooks_want(hook_point::client_disconnected)
          && !proposer_.has_claim_or_release(claim.client_id);
 }

@@ -47,7 +47,6 @@ private:
   proposer& proposer_;
   feed_client& client_;
   early_claimant claimant_;
-  bool has_feature_ = false;
   bool has_asked_ = false;
 };
 

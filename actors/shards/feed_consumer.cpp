@@ -1,17 +1,12 @@
 #include "actors/shards/feed_consumer.hpp"
 
 #include "actors/clients/events/event_reports.hpp"
-#include "actors/clients/events/hook_events.hpp"
 #include "actors/clients/events/presence_reports.hpp"
 #include "actors/clients/groups/group_lines.hpp"
 #include "actors/feed/waiters.hpp"
 #include "actors/shards/local_delivery.hpp"
 #include "actors/shards/split/node_switch.hpp"
-#include "base/features/neighbours.hpp"
-#include "base/features/order.hpp"
-#include "base/features/version_6.hpp"
 #include "protocol/hash.hpp"
-#include "shard/version_record.hpp"
 
 #include <span>
 
@@ -24,8 +19,6 @@ constexpr std::chrono::seconds hand_over_max{3};
 /// Tells the reads of `held_leases` from those of `group_arrivals`.
 constexpr client_ref lease_checker{0, 1};
 constexpr std::size_t large_group_message = 16'384;
-/// With this many leases, the node is halfway to the end of a member's window.
-constexpr std::size_t many_leases = 128;
 
 } // namespace
 
@@ -40,9 +33,6 @@ void feed_consumer::receive(const command_batch& in) {
     client_.change_route(change);
   for (const auto& barrier : in.barriers)
     client_.read(barrier.who, barrier_read{barrier.catches_up});
-  for (const auto& group : in.resumed_groups)
-    pass_on(groups_.resume(group.share_name, group.filter,
-                           members_of(group.share_name, group.filter)));
 }
 
 void feed_consumer::begin_at(shard::log_index index) {
@@ -190,14 +180,10 @@ void feed_consumer::take(group_message& x) {
   // Once it is finished, the replicas need not write it a second time.
   if (x.message && x.message->memory() >= large_group_message)
     proposer_.hurry_group_acks();
-  if (x.terms.limit != 0 ? x.terms.is_pressed : leases_.size() >= many_leases)
+  if (x.terms.is_pressed)
     proposer_.hurry_group_acks();
   // Only a stored message can wait without a bound on the time.
-  if (x.message
-      && (!x.position
-          || (groups_.empty()
-              && !reactor_.groups().is_backed_up(access_.number(), x.share_name,
-                                                 x.filter)))) {
+  if (x.message && (!x.position || groups_.empty())) {
     deliver_to_group(reactor_, access_.number(), x.share_name, x.filter,
                      x.message, x.position, x.failures, x.terms);
     return;
@@ -210,8 +196,6 @@ group_arrivals::members
 feed_consumer::members_of(const std::string& share_name,
                           const std::string& filter) const {
   using members = group_arrivals::members;
-  if (reactor_.groups().is_backed_up(access_.number(), share_name, filter))
-    return members::full;
   const auto* group = reactor_.shared().index.find_group(share_name, filter);
   return group == nullptr || group->members.load()->empty() ? members::gone
                                                             : members::ready;
@@ -384,9 +368,7 @@ void feed_consumer::take(const incarnation_seen& x) {
   proposer_.note_incarnation(x.life);
 }
 
-void feed_consumer::report(const lost_connection& x) {
-  if (x.taken_over) // An older leader names clients that are online again.
-    return;
+void feed_consumer::take(const lost_connection& x) {
   const auto node = name_of_node(x.node);
   shard::presence_command end{.what = shard::presence_command::kind::lost,
                               .client_id = x.client_id,
@@ -395,10 +377,7 @@ void feed_consumer::report(const lost_connection& x) {
                               .user_name = x.user_name,
                               .reason = "node_down"};
   add_events_of_lost(reactor_, node, end);
-  if (reactor_.shared().news.is_ordered(reactor_.shared()))
-    return publish_ordered(reactor_, std::move(end));
-  notify_lost(reactor_, node, end);
-  publish_unordered(reactor_, std::move(end));
+  publish_ordered(reactor_, std::move(end));
 }
 
 // ---- this node's entries ---------------------------------------------------
@@ -448,8 +427,7 @@ void feed_consumer::take(const feed_reset& x) {
     if (access_.number() == 0)
       reactor_.shared().splitting->note_lost_fences();
     // Unknown fences may have voided some of its messages.
-    if (missed != nullptr && !x.is_over
-        && (missed->fences == x.fences || !proposer_.names_publishers()))
+    if (missed != nullptr && !x.is_over && missed->fences == x.fences)
       for (auto& answer : implied_answers(*missed))
         take(answer);
     publisher_.reconcile_with_gap();
@@ -493,8 +471,6 @@ void feed_consumer::apply_metadata(const metadata_change& change) {
   next_metadata_ = {change.index, change.number + 1};
   reactor_.shared().records.changed(change.key,
                                     change.record ? &*change.record : nullptr);
-  if (change.key == shard::version_record::key)
-    note_version();
 }
 
 void feed_consumer::replace_metadata(
@@ -504,17 +480,6 @@ void feed_consumer::replace_metadata(
     return;
   next_metadata_ = {index + 1, 0};
   reactor_.shared().records.replace(records, packed);
-  note_version();
-}
-
-void feed_consumer::note_version() {
-  auto& node = reactor_.shared();
-  const auto found = node.records.find(shard::version_record::key);
-  const auto version =
-    found ? shard::version_record::parse(found->value).active : 0;
-  node.skips_log.store(version >= base::features::unlogged_publications.since);
-  node.orders_messages.store(version >= base::features::acceptance_order.since);
-  node.narrows_fences.store(version >= base::features::narrow_fences.since);
 }
 
 } // namespace troupe::actors

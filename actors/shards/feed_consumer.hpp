@@ -70,8 +70,6 @@ public:
   bool is_handing_over() const noexcept {
     return reactor_.now() < hands_over_until_;
   }
-  /// Tells the log, `$SYS` and the rules that the connection has ended.
-  void report(const lost_connection& x);
   /// @param name_of  returns the name of the node with that number.
   void name_nodes_by(std::function<std::string(std::uint32_t)> name_of) {
     node_name_ = std::move(name_of);
@@ -144,13 +142,11 @@ private:
   void take(const outbox_confirmed& x);
   void take(const metadata_change& x);
   void take(const forward_applied& x);
-  void take(const lost_connection& x) { report(x); }
+  /// Tells the log, `$SYS` and the rules that the connection has ended.
+  void take(const lost_connection& x);
 
   /// Ends the pending entry, and asks for its reads.
   void finish_pending();
-  /// Sets `shared_state::skips_log` and `orders_messages` from the cluster
-  /// metadata.
-  void note_version();
   group_arrivals::members members_of(const std::string& share_name,
                                      const std::string& filter) const;
   void pass_on(group_arrivals::progress&& next);

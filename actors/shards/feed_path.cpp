@@ -117,11 +117,9 @@ private:
 /// applied. If the sender dies, the next leader of its shard sends the commands
 /// again.
 bool feed_output::confirm_forwarded(shard::cursor applied) {
-  const bool is_own = source_.is_own_entry();
-  const bool by_feed = source_.may_lack_replicas();
-  if (by_feed && !(is_own && replica_.acts()))
+  if (!source_.is_own_entry() || !replica_.acts())
     source_.add_for_proposer(forward_applied{applied});
-  return replica_.acts() || (is_own && !by_feed);
+  return replica_.acts();
 }
 
 bool feed_output::route(const message_ptr& message, shard_position position) {
@@ -157,12 +155,9 @@ void feed_output::end_entry(const shard::log_entry& entry) {
 /// The node that proposed the entry reports the end, so it is reported once.
 void feed_output::owner_lost(const std::string& client_id,
                              const shard::session_row& row) {
-  lost_connection lost{shard::node_of(row.owner.life), client_id,
-                       row.user != nullptr ? row.user->name : std::string{}};
-  if (source_.may_lack_replicas())
-    source_.add_for_proposer(std::move(lost));
-  else if (source_.is_own_entry())
-    consumer_.report(lost);
+  source_.add_for_proposer(
+    lost_connection{shard::node_of(row.owner.life), client_id,
+                    row.user != nullptr ? row.user->name : std::string{}});
 }
 
 } // namespace
@@ -195,7 +190,7 @@ bool feed_path::receive(command_batch& batch) {
   const bool has_asked = early.take_asked();
   consumer_.departed().receive(batch);
   if (!has_unlogged && !has_asked && batch.routes.empty()
-      && batch.barriers.empty() && batch.resumed_groups.empty())
+      && batch.barriers.empty())
     return true;
   consumer_.receive(batch);
   feed_.run(); // it proposes too

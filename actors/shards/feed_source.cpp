@@ -4,9 +4,6 @@
 #include "actors/queries/replica_queries.hpp"
 #include "actors/shards/node_storage.hpp"
 #include "actors/shards/tenant_quota.hpp"
-#include "base/features/accounts.hpp"
-#include "base/features/version_6.hpp"
-#include "base/features/version_9.hpp"
 #include "protocol/hash.hpp"
 #include "shard/rules.hpp"
 #include "shard/split/split_record.hpp"
@@ -108,10 +105,6 @@ void feed_source::end_entry(const shard::log_entry& entry) {
     server_.send(replica_.here().now());
 }
 
-bool feed_source::may_lack_replicas() const noexcept {
-  return replica_.state().has(base::features::edge_nodes);
-}
-
 void feed_source::add(shard::node_life to, feed_item&& what) {
   // The log's own entries have no proposer, and old ones may name no node.
   if (to != shard::node_life::alone && server_.window().is_open())
@@ -194,14 +187,13 @@ std::vector<feed_item> feed_source::summarize(shard::node_life of,
       reset.number = x.number;
       reset.fenced = x.unheard_fences;
     }
-  if (state.has(base::features::feed_repair))
-    reset.forwarded = state.forwarded();
+  reset.forwarded = state.forwarded();
   std::vector<feed_item> items;
   items.emplace_back(reset);
   for (const auto& x : state.proposers())
     items.emplace_back(incarnation_seen{x.life});
   items.emplace_back(retained_presence{state.retained_count() != 0});
-  if (is_gap && state.has(base::features::unlogged_publications)) {
+  if (is_gap) {
     std::multimap<std::uint64_t, doubted_lease> leases;
     state.for_each_lease(of, [&](const shard::filter_name& group,
                                  std::uint64_t sequence,
@@ -225,17 +217,16 @@ std::vector<feed_item> feed_source::summarize(shard::node_life of,
   for (const auto& up_to : confirmed)
     items.emplace_back(outbox_confirmed{up_to});
   if (replica_.number() == shard::shared_records::shard)
-    items.emplace_back(metadata_snapshot{
-      replica_.applied(),
-      std::make_shared<const shard::shared_records::table>(
-        state.records().all()),
-      state.records().packed(), state.has(base::features::packed_metadata)});
+    items.emplace_back(
+      metadata_snapshot{replica_.applied(),
+                        std::make_shared<const shard::shared_records::table>(
+                          state.records().all()),
+                        state.records().packed()});
   return items;
 }
 
 void feed_source::announce_totals(bool is_tick) {
-  if (!server_.is_serving()
-      || !replica_.state().has(base::features::remote_queries))
+  if (!server_.is_serving())
     return;
   const auto* known = server_.totals();
   const auto counts = counts_of(replica_.state());
@@ -250,11 +241,9 @@ void feed_source::announce_totals(bool is_tick) {
     return;
   shard_totals next{counts};
   next.tenant_sessions = tenant_sessions;
-  if (replica_.state().has(base::features::tenant_shares)) {
-    next.tenant_usage = replica_.state().usage_of_tenants();
-    next.full_tenants =
-      full_tenants_of(replica_.here().shared(), replica_.storage());
-  }
+  next.tenant_usage = replica_.state().usage_of_tenants();
+  next.full_tenants =
+    full_tenants_of(replica_.here().shared(), replica_.storage());
   // A node that skips cannot tell which of these have other subscribers.
   if (auto& disk = *replica_.storage(); disk.has_full_filters())
     next.full_filters =

@@ -36,9 +36,6 @@ public:
 
   // Between those two:
   bool is_own_entry() const noexcept { return proposer_ == replica_.life(); }
-  /// Whether a node may lack a replica, and needs the feed to tell it what a
-  /// replica would. Older programs do not know those items.
-  bool may_lack_replicas() const noexcept;
   void add(shard::node_life to, feed_item&& what);
   void add_for_proposer(feed_item&& what);
   void add_copy(const message_ptr& message, shard_position position);

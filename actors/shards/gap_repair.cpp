@@ -4,7 +4,6 @@
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/shards/shard_actor.hpp"
 #include "actors/shards/shard_feed.hpp"
-#include "base/features/version_9.hpp"
 #include "protocol/hash.hpp"
 #include "shard/rules.hpp"
 
@@ -17,8 +16,7 @@ bool gap_repair::can_repair(const feed_reset& gap,
                             std::uint16_t known_fences) const {
   const std::size_t missed =
     static_cast<std::uint16_t>(gap.fences - known_fences);
-  return !gap.is_over && missed <= gap.fenced.size()
-         && has_feature(access_.here().shared(), base::features::feed_repair);
+  return !gap.is_over && missed <= gap.fenced.size();
 }
 
 void gap_repair::repair(const feed_reset& gap, const shard::log_entry* missed) {

@@ -2,7 +2,7 @@
 
 #include "actors/shards/reactor.hpp"
 #include "actors/shards/shard_actor.hpp"
-#include "base/features/log_segments.hpp"
+#include "base/replayed_features.hpp"
 #include "shard/log_codec.hpp"
 #include "shard/state/row_codec.hpp"
 #include "storage/data_format.hpp"

@@ -212,7 +212,7 @@ bool proposer::is_fenced(const shard::command& x) const {
 }
 
 void proposer::count_too_late(const shard::publish_command& x) {
-  if (!shard::is_inbound_survey(x) && !shard::is_inbound_probe(x))
+  if (!shard::is_inbound_survey(x))
     count(reactor_.numbers().accepted_too_late);
 }
 
@@ -394,7 +394,7 @@ bool proposer::propose(bool connack_waits) {
   pending_is_logged_ =
     std::any_of(commands.begin(), commands.end(), shard::needs_log);
   last_ = clustered ? classify_entry(commands) : plain_entry::no;
-  if (clustered && names_publishers())
+  if (clustered)
     entry->publishers = publishers_of(commands);
   entry->fences = fences_;
   if (pending_ == nullptr) {

@@ -80,14 +80,10 @@ public:
   /// Visits the client of each publish that is gathered or pending.
   void for_each_publisher(const std::function<void(client_ref)>& visit) const;
   bool is_fenced(const shard::command& x) const;
-  /// Counts a dropped publication, unless it is a survey or a probe.
+  /// Counts a dropped publication, unless it is a survey.
   void count_too_late(const shard::publish_command& x);
   /// See `shard::log_entry::fences`.
   std::uint16_t fences() const noexcept { return fences_; }
-  /// Whether entries get `shard::log_entry::publishers`.
-  bool names_publishers() const noexcept {
-    return reactor_.shared().narrows_fences.load(std::memory_order_relaxed);
-  }
   /// A claim waits for a client of this node, so no release may be deferred.
   void note_eviction();
   /// For a while, the acknowledgements of groups wait for no other entry.

@@ -192,8 +192,6 @@ public:
     at.durable_group = to.durable_group;
     at.disk_full = shared_.disk_full.load(std::memory_order_relaxed);
     at.clustered = shared_.clustered();
-    at.logs_everything =
-      at.clustered && !shared_.skips_log.load(std::memory_order_relaxed);
     at.stored_by_rule = to.ruled && rules_store_qos0(to);
     at.may_keep_qos0 = to.durable && keeps_qos0();
     return at;

@@ -1,9 +1,6 @@
 #include "actors/shards/relay_source.hpp"
 
 #include "actors/rules/rule_taps.hpp"
-#include "base/features/order.hpp"
-#include "base/features/single_shard.hpp"
-#include "base/features/version_6.hpp"
 
 #include <utility>
 
@@ -31,9 +28,8 @@ void relay_source::follow_log() {
   const auto& state = replica_.state();
   server_.relay().set_nodes(state.proposers(), reactor_.now());
   server_.watch().set_nodes(state.proposers(), reactor_.now());
-  if (state.has(base::features::acceptance_order))
-    server_.watch().enable(reactor_.dials().order_wait,
-                           reactor_.dials().shards > 1);
+  server_.watch().enable(reactor_.dials().order_wait,
+                         reactor_.dials().shards > 1);
 }
 
 void relay_source::run() {
@@ -74,10 +70,9 @@ relay_source::unheard_fences(const publication_batch& batch) {
 
 bool relay_source::needs_log(const protocol::message& message) {
   auto& state = replica_.state();
-  return !state.has(base::features::unlogged_publications)
-         || (message.qos() != protocol::qos::at_most_once
-               ? state.may_store(message.topic())
-               : reactor_.keeps_qos0() && state.may_keep_qos0(message.topic()));
+  return message.qos() != protocol::qos::at_most_once
+           ? state.may_store(message.topic())
+           : reactor_.keeps_qos0() && state.may_keep_qos0(message.topic());
 }
 
 std::uint64_t relay_source::key_of(const protocol::message& message) {
@@ -87,7 +82,6 @@ std::uint64_t relay_source::key_of(const protocol::message& message) {
 // With a full disk, a node refuses what is returned.
 bool relay_source::chains_messages() {
   return reactor_.has_one_log()
-         && replica_.state().has(base::features::publisher_order)
          && !reactor_.shared().disk_full.load(std::memory_order_relaxed);
 }
 

@@ -2,7 +2,6 @@
 
 #include "actors/shards/node_storage.hpp"
 #include "actors/shards/shard_actor.hpp"
-#include "base/features/expiry.hpp"
 #include "shard/shares.hpp"
 
 #include <algorithm>
@@ -104,9 +103,7 @@ void replica_driver::pass_overdue_time() {
 
 shard::time_point replica_driver::next_timer() {
   const auto& state = replica_.state();
-  const auto due = state.next_due(state.has(base::features::paced_expiry)
-                                    ? shard::timer_kinds::punctual
-                                    : shard::timer_kinds::all);
+  const auto due = state.next_due(shard::timer_kinds::punctual);
   return due ? replica_.clock().node_time(*due) : shard::never;
 }
 
@@ -122,7 +119,7 @@ shard::time_point replica_driver::next_expiry() {
   const auto due = state.next_due(shard::timer_kinds::expiries);
   const auto& node = replica_.here().shared();
   if (!due || !led_ || !replica_.log().leads() || is_installing()
-      || !state.has(base::features::paced_expiry) || node.stopping.load())
+      || node.stopping.load())
     return shard::never;
   auto earliest = expiry_.earliest();
   if (!node.has_started.load() || node.layout.is_splitting())

@@ -118,7 +118,7 @@ private:
   void pass_overdue_time();
   /// When the next timer is due that `expiry_` does not pace, in node time.
   shard::time_point next_timer();
-  /// Proposes the timers of that scope, or all of them before version 12.
+  /// Proposes the timers of that scope.
   void pass_time(shard::time_command::scope wanted);
   /// When this node is to propose the next step of expiry, in its own time.
   shard::time_point next_expiry();

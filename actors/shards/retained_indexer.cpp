@@ -1,7 +1,7 @@
 #include "actors/shards/retained_indexer.hpp"
 
 #include "actors/shards/node_storage.hpp"
-#include "base/features/retained_index.hpp"
+#include "base/replayed_features.hpp"
 #include "shard/state/retained_index.hpp"
 
 #include <algorithm>

@@ -15,9 +15,8 @@ const shard::shard_state_machine& shard_access::empty_state() noexcept {
 }
 
 shard::time_point shard_access::time() const {
-  auto now = clock_.shard_time(reactor_.now());
-  if (reactor_.shared().orders_messages.load(std::memory_order_relaxed))
-    now = std::max(now, reactor_.message_now());
+  auto now =
+    std::max(clock_.shard_time(reactor_.now()), reactor_.message_now());
   if (state_ != nullptr)
     now = std::max(now, state_->last_time());
   return storage_ == nullptr ? now : storage_->times().rounded(now);

@@ -63,8 +63,7 @@ public:
   shard::shard_state_machine* local_state() const noexcept { return state_; }
   void set_local_state(shard::shard_state_machine* to) noexcept { state_ = to; }
 
-  /// What the leader has announced last. There is none on a single node, and
-  /// before `features::remote_queries`, when every node has a replica.
+  /// What the leader has announced last. There is none on a single node.
   const std::optional<shard_totals>& totals() const noexcept { return totals_; }
   void set_totals(const shard_totals& to) {
     const bool had_full = totals_ && !totals_->full_filters.empty();

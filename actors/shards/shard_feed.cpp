@@ -4,7 +4,6 @@
 #include "actors/feed/feed_codec.hpp"
 #include "actors/shards/clock_exchange.hpp"
 #include "actors/shards/proposal_pacer.hpp"
-#include "base/features/neighbours.hpp"
 #include "shard/shares.hpp"
 
 namespace troupe::actors {
@@ -118,8 +117,7 @@ void shard_feed::set_standby(const std::set<std::uint32_t>& nodes) {
 
 void shard_feed::tick(const std::set<std::uint32_t>& refusing,
                       std::span<const shard::node_id> distant) {
-  if (const auto& node = access_.here().shared(); node.orders_messages.load())
-    access_.clock().follow_drift(node.message_clock.lead());
+  access_.clock().follow_drift(access_.here().shared().message_clock.lead());
   share_budgets();
   consumer_.tick();
   if (access_.here().now() >= congested_until_)
@@ -142,8 +140,7 @@ void shard_feed::review_nodes(const std::set<std::uint32_t>& refusing) {
     tell_time_at_ = here.now() + std::chrono::milliseconds{500};
     server.owe_frames();
   }
-  if (access_.state().has(base::features::distant_subscribers))
-    server.review_distances();
+  server.review_distances();
   const auto has_no_clients = [&](std::uint32_t node) {
     return refusing.contains(node) || server.relay().is_standby(node);
   };

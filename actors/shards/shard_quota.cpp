@@ -2,8 +2,6 @@
 
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/shards/node_storage.hpp"
-#include "base/features/expiry.hpp"
-#include "base/features/quotas.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -35,10 +33,6 @@ void shard_quota::put_limits(std::vector<shard::command>& next) {
     !full.empty()
     && (disk == nullptr || !disk->options().shares.skips
         || !disk->shares().may_skip_in(access_.number()));
-  // Earlier cluster versions can enforce these quotas only by skipping.
-  if (never_skips
-      && !has_feature(reactor_.shared(), base::features::lossless_quotas))
-    full.clear();
   // A log may be read again from any entry on, so each one tells it.
   if (!wanted.limited && full.empty() && access_.state().full_filters().empty()
       && tenants.empty() && !access_.state().has_full_tenant())
@@ -46,13 +40,12 @@ void shard_quota::put_limits(std::vector<shard::command>& next) {
   const auto& limits = reactor_.mqtt();
   auto& node = reactor_.shared();
   shard::limits_command x;
-  x.never_skips = never_skips && !full.empty();
+  x.never_skips = never_skips;
   x.full_filters = std::move(full);
   x.tenants = std::move(tenants);
   x.retains = limits.retain_available && limits.retainer_enable;
   x.retained_payload_max = limits.retainer_max_payload_size;
-  if (has_feature(node, base::features::retained_expiry))
-    x.retained_expiry_s = limits.retainer_expiry_s;
+  x.retained_expiry_s = limits.retainer_expiry_s;
   // Other nodes of a cluster may fill the shard before this is applied: so it
   // may take all the room there is, and exceed it by what is under way.
   const auto room = [&](node_quota& of, std::uint64_t more, std::uint64_t most,

@@ -7,7 +7,6 @@
 #include "actors/shards/reactor.hpp"
 #include "actors/shards/split/node_switch.hpp"
 #include "actors/streams/stream_budget.hpp"
-#include "base/features/order.hpp"
 
 namespace troupe::actors {
 
@@ -27,9 +26,6 @@ shared_state::shared_state(caf::actor_system& actors,
     route_seed(clustered() ? settings.world.random() : 0),
     retained_in_shard(layout.capacity()),
     event_groups(layout.capacity()),
-    orders_messages(!clustered()
-                    && settings.max_version
-                         >= base::features::acceptance_order.since),
     late(std::make_unique<late_nodes>()),
     admission(settings.admission, this),
     tracer({settings.trace_directory},
@@ -56,10 +52,8 @@ void shared_state::stamp(protocol::message_options& made,
   made.received_at = as_stored(exact);
   if (made.received_part != 0)
     made.received_part = protocol::message::part_of(exact, made.received_at);
-  if (orders_messages.load(std::memory_order_relaxed))
-    made.received_fraction =
-      std::chrono::duration_cast<protocol::time_fraction>(exact
-                                                          - made.received_at);
+  made.received_fraction = std::chrono::duration_cast<protocol::time_fraction>(
+    exact - made.received_at);
 }
 
 void shared_state::fail(std::string_view what) {

@@ -123,10 +123,6 @@ struct shared_state {
   /// Sets the times of such a message. A `received_part` of 0 stays.
   void stamp(protocol::message_options& made,
              shard::time_point steady) const noexcept;
-  /// The cluster's version has `features::acceptance_order`.
-  std::atomic<bool> orders_messages{false};
-  /// The cluster's version has `features::narrow_fences`.
-  std::atomic<bool> narrows_fences{false};
   const std::unique_ptr<late_nodes> late;
 
   record_board records{*this};
@@ -159,8 +155,6 @@ struct shared_state {
   std::atomic<shard::time_point> claims_until{shard::never};
   /// Operators' questions are given up: the node is about to end.
   std::atomic<bool> no_more_questions{false};
-  /// The cluster's version lets messages skip the log.
-  std::atomic<bool> skips_log{false};
   /// Nothing is taken that would need the disk.
   std::atomic<bool> disk_full{false};
   /// The shards whose leaders have announced `shard_totals::full_filters`.

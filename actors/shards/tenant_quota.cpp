@@ -2,7 +2,6 @@
 
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/shards/node_storage.hpp"
-#include "base/features/version_9.hpp"
 #include "shard/state/tenant_ledger.hpp"
 
 #include <algorithm>
@@ -46,11 +45,6 @@ tenant_quota::reserve(const std::vector<shard::command>& next,
     return {};
   const auto full = full_tenants();
   if (!wanted.limited && full.empty())
-    return {};
-  has_feature_ =
-    has_feature_
-    || has_feature(access_.here().shared(), base::features::tenant_shares);
-  if (!has_feature_)
     return {};
   tenant_storage::wanted_counts counts;
   // A delayed message takes room among all retained ones only when it is due.

@@ -34,7 +34,6 @@ private:
   shard_access& access_;
   tenant_storage& storage_;
   bool has_reserved_ = false;
-  bool has_feature_ = false;
 };
 
 } // namespace troupe::actors

@@ -132,8 +132,6 @@ unlogged_publisher::next_batch(std::uint64_t stream) {
     return batch;
   batch->life = access_.life();
   batch->fences = proposer_.fences();
-  if (!proposer_.names_publishers())
-    batch->publishers.clear();
   batch->floor = order_.is_committed(pinned_round_)
                    ? sender_.finished()
                    : std::min(sender_.finished(), pinned_floor_);

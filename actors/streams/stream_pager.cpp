@@ -3,7 +3,6 @@
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/routing/shard_queries.hpp"
 #include "actors/shards/reactor.hpp"
-#include "base/features/streams.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -22,13 +21,6 @@ stream_pager::stream_pager(reactor& on)
   : reactor_(on),
     budget_(*on.shared().stream_memory),
     account_(std::make_shared<stream_account>(on.shared().stream_memory)) {}
-
-bool stream_pager::has_small_pages() {
-  has_small_pages_ =
-    has_small_pages_
-    || has_feature(reactor_.shared(), base::features::small_stream_pages);
-  return has_small_pages_;
-}
 
 void stream_pager::read(std::uint16_t shard, page_request&& one) {
   shards_.resize(reactor_.dials().shards);
@@ -54,10 +46,8 @@ stream_pager::shard_reads* stream_pager::next_shard() {
 
 void stream_pager::begin_reads() {
   while (auto* const reads = next_shard()) {
-    const auto max_bytes = has_small_pages() ? budget_.page_bytes() : 0;
-    const auto expected =
-      message_bytes_
-      + (max_bytes != 0 ? max_bytes : shard::stream_page_bytes_max);
+    const auto max_bytes = budget_.page_bytes();
+    const auto expected = message_bytes_ + max_bytes;
     if (!account_->asks_for_room(expected))
       return arm();
     const auto charge = std::make_shared<stream_charge>(account_);

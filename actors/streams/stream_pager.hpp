@@ -40,8 +40,6 @@ public:
   const std::shared_ptr<stream_account>& account() const noexcept {
     return account_;
   }
-  /// Whether the cluster's version lets a query limit its page's content.
-  bool has_small_pages();
   /// Only a few requests are with a shard at a time, because the thread that
   /// reads their pages also serves snapshots and the API.
   void read(std::uint16_t shard, page_request&& one);
@@ -71,7 +69,6 @@ private:
   std::uint64_t shortages_ = 0; ///< as of the last review
   /// A page may exceed its limit by one message, of lately about this size.
   std::size_t message_bytes_ = 0;
-  bool has_small_pages_ = false;
 };
 
 } // namespace troupe::actors

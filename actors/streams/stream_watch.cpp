@@ -83,7 +83,7 @@ void stream_watch::scan(std::uint16_t shard, std::uint64_t stream,
       scan(shard, stream, last);
   };
   shard::stream_read_query query{{stream}, *after, topics_max};
-  query.only_topics = pager_.has_small_pages();
+  query.only_topics = true;
   ask_shard_from(reactor_, shard, std::move(query), freshness::recent,
                  std::move(answered));
 }

@@ -42,9 +42,6 @@ public:
   void set_retired(const std::string& name, bool is_retired);
   bool is_retired(std::string_view name) const;
 
-  /// Remembers that the cluster has the feature `response_topics`.
-  std::atomic<bool> translates_response_topics{false};
-
   tenant_storage& storage() noexcept { return storage_; }
   const tenant_storage& storage() const noexcept { return storage_; }
 

@@ -218,7 +218,7 @@ void device_asker::on_message(inside_message&& what) {
   if (found == current_.end() || found->second->at == waiting::stage::unsent)
     return;
   const auto x = found->second;
-  unmount_message(node_, x->what.tenant, what);
+  unmount_message(x->what.tenant, what);
   auto body = to_json(what);
   end(x, to_http(json::value(std::move(body))));
 }

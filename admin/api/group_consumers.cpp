@@ -139,7 +139,7 @@ private:
       const bool is_last =
         limit != 0 && x.packet_identifier != 0 && x.delivery_count >= limit;
       auto last_delivery = is_last ? message_of(x) : protocol::message_ptr{};
-      unmount_message(of_.node_, group_.tenant, x);
+      unmount_message(group_.tenant, x);
       auto row = to_json(x);
       row["id"] = of_.lend({shared_from_this(), x.packet_identifier,
                             now + what.lease, x.payload.size(),

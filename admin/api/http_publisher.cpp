@@ -160,7 +160,7 @@ protocol::message_ptr as_message_of(const std::string& tenant,
                                     const protocol::message_ptr& published,
                                     actors::shared_state& node,
                                     std::chrono::steady_clock::time_point now) {
-  auto message = actors::mount_response_topic(node, tenant, published);
+  auto message = actors::mount_response_topic(tenant, published);
   if (!message->topic().starts_with(devices::things_prefix))
     return message;
   auto from = actors::new_origin(node, now);

@@ -57,7 +57,7 @@ private:
   void on_subscribed(std::uint16_t, protocol::reason_code) override {}
   void on_message(inside_message&& x) override {
     client_->take(x);
-    if (!unmount_message(node_, tenant_, x))
+    if (!unmount_message(tenant_, x))
       return;
     lines_ += json::serialize(json::object{
       {"topic", x.topic},

@@ -132,8 +132,7 @@ void unmount_filters(const api_caller& caller, boost::json::array& rows) {
   remove_tenant_prefixes(caller, rows, true);
 }
 
-bool unmount_message(actors::node& node, const std::string& tenant,
-                     inside_message& message) {
+bool unmount_message(const std::string& tenant, inside_message& message) {
   if (tenant.empty())
     return true;
   std::string_view topic = message.topic;
@@ -142,8 +141,8 @@ bool unmount_message(actors::node& node, const std::string& tenant,
       && !strip_tenant_part(topic, auth::tenant_prefix(tenant)))
     return false;
   message.topic = std::string{topic};
-  message.response_topic = std::string{actors::unmounted_response_topic(
-    node.shared(), tenant, message.response_topic)};
+  message.response_topic = std::string{
+    actors::unmounted_response_topic(tenant, message.response_topic)};
   return true;
 }
 

@@ -35,8 +35,7 @@ bool unmount_filter(const api_caller& caller, boost::json::value& row);
 void unmount_filters(const api_caller& caller, boost::json::array& rows);
 /// Translates a received message with its Response Topic.
 /// @returns false if it is not the tenant's.
-bool unmount_message(actors::node& node, const std::string& tenant,
-                     inside_message& message);
+bool unmount_message(const std::string& tenant, inside_message& message);
 
 // ---- the topics of a tenant's registered devices, which have no prefix ------
 

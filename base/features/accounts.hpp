@@ -10,6 +10,5 @@ inline constexpr feature imported_accounts{"auth.users.import_file", 12};
 inline constexpr feature client_id_passwords{"storing passwords of client IDs",
                                              12};
 inline constexpr feature weak_hashes{"storing MD5 and SHA-1 hashes", 12};
-inline constexpr feature packed_metadata{"sending users in packed blocks", 12};
 
 } // namespace troupe::base::features

@@ -5,7 +5,6 @@
 
 namespace troupe::base::features {
 
-inline constexpr feature receipt_senders{"the sender in a receipt", 10};
 /// Earlier programs ignore a key or user whose role they do not know, and let
 /// local programs read if they know no other one.
 inline constexpr feature auditor_role{"the role auditor", 11};

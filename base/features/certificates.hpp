@@ -8,7 +8,6 @@ namespace troupe::base::features {
 inline constexpr feature device_certificates{
   "managing the certificates of devices", 10};
 inline constexpr feature pending_credentials{"the rotation of credentials", 10};
-inline constexpr feature shared_revocations{"sharing revocation lists", 10};
 inline constexpr feature failed_renewals{"the audit log's kind failed", 11};
 
 } // namespace troupe::base::features

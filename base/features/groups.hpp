@@ -6,7 +6,6 @@
 
 namespace troupe::base::features {
 
-inline constexpr feature poison_messages{"setting a poison message aside", 10};
 inline constexpr feature group_key_gates{"a gate for each key of a group", 13};
 
 } // namespace troupe::base::features

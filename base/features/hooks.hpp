@@ -6,8 +6,6 @@
 namespace troupe::base::features {
 
 inline constexpr feature hook_servers{"hook servers", 10};
-inline constexpr feature wills_hooked_when_due{
-  "Wills that pass the hooks when they are due", 11};
 inline constexpr feature hook_outage_settings{
   "allow_lower_qos and outage_timeout of a hook server", 11};
 

@@ -5,13 +5,7 @@
 
 namespace troupe::base::features {
 
-inline constexpr feature response_topics{"mounting Response Topics", 9};
-inline constexpr feature snapshot_windows{"pipelining a snapshot", 9};
 inline constexpr feature leader_zones{"choosing the zones of leaders", 9};
-inline constexpr feature zone_limits{"keeping majorities out of one zone", 9};
-inline constexpr feature slow_nodes{"reporting a slow node", 9};
-inline constexpr feature edge_channels{"reporting closed channels", 9};
-inline constexpr feature own_addresses{"changing a node's address", 9};
 inline constexpr feature scheduled_backups{"a backup schedule", 9};
 inline constexpr feature scoped_names{"naming jobs and files by tenant", 9};
 inline constexpr feature job_conditions{"a job with a condition", 9};
@@ -20,7 +14,6 @@ inline constexpr feature job_approvals{"the approval of jobs", 9};
 inline constexpr feature stored_alarms{"storing the history of alarms", 9};
 inline constexpr feature head_office_users{"the namespace @head-office", 9};
 inline constexpr feature retired_certificates{"retiring a certificate", 9};
-inline constexpr feature moved_accounts{"moving a user to a tenant", 9};
 inline constexpr feature redis_failover{"Redis Sentinel and Cluster", 9};
 inline constexpr feature rocketmq{"the connector type rocketmq", 9};
 inline constexpr feature queue_sources{"a source for a message queue", 9};

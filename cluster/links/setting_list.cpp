@@ -25,8 +25,8 @@ parse_settings(std::string_view list) {
   return values;
 }
 
-/// Earlier releases know only "the digest of" a file, which differs with its
-/// spaces and comments. It does not count between nodes with the same content.
+/// "The digest of" a file differs with its spaces and its order, so it does not
+/// count between nodes with the same content.
 bool has_same_content(std::string_view name, const node_settings& first,
                       const node_settings& second) {
   constexpr std::string_view digest_prefix = "the digest of ";

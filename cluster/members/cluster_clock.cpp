@@ -119,7 +119,6 @@ std::map<std::uint32_t, std::int64_t> cluster_clock::disagreement() const {
 std::string encode(const cluster_clock::telling& x) {
   return wire::build<wire::ClusterTime>(0, [&](wire::ClusterTime::Builder out) {
     out.setKnown(x.known);
-    out.setLowest(x.lowest);
     out.setNowMs(x.now);
     out.setGreatestMs(x.greatest);
   });
@@ -129,8 +128,8 @@ cluster_clock::telling decode_telling(std::string_view in) {
   return wire::parse<wire::ClusterTime>(
     {reinterpret_cast<const std::uint8_t*>(in.data()), in.size()},
     "time message", [](wire::ClusterTime::Reader time) {
-      return cluster_clock::telling{time.getKnown(), time.getLowest(),
-                                    time.getNowMs(), time.getGreatestMs()};
+      return cluster_clock::telling{time.getKnown(), time.getNowMs(),
+                                    time.getGreatestMs()};
     });
 }
 

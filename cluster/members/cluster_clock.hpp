@@ -33,11 +33,8 @@ public:
   /// What nodes tell each other, as soon as they are connected and whenever it
   /// has changed.
   struct telling {
-    bool known = false; ///< `now` is the cluster's time, and no wall clock
-    /// Programs up to cluster version 8 impose their own clock unless a peer
-    /// names a lower node here. So this program always sends 0.
-    std::uint32_t lowest = 0;
-    std::int64_t now = 0;      ///< of the sender
+    bool known = false;   ///< `now` is the cluster's time, and no wall clock
+    std::int64_t now = 0; ///< of the sender
     std::int64_t greatest = 0; ///< that it has stored
     friend bool operator==(const telling&, const telling&) = default;
   };

@@ -4,7 +4,6 @@
 #include "actors/shards/node_storage.hpp"
 #include "actors/shards/reactor.hpp"
 #include "actors/shards/shard_actor.hpp"
-#include "base/features/version_6.hpp"
 
 #include <string>
 #include <utility>
@@ -98,9 +97,7 @@ void disk_guard::act(actors::shared_state& node, const cluster_view& view) {
   const bool catching_up_helps = databases.recovers_by_catching_up();
   const auto next = policy_.decide(view, catching_up_helps);
   const bool withdrawn =
-    next != participation::serving
-    && (disk.state == disk_state::failed
-        || !actors::has_feature(node, base::features::edge_nodes));
+    next != participation::serving && disk.state == disk_state::failed;
   node.disk_full.store(policy_.refuses_writes(view));
   node.disk_faulty.store(withdrawn || (disk.is_slow() && majority_is_up(view)));
   node.replicas_suspended.store(next == participation::suspended);

@@ -2,8 +2,7 @@
 
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/shards/node_storage.hpp"
-#include "base/features/log_segments.hpp"
-#include "base/features/version_9.hpp"
+#include "base/replayed_features.hpp"
 #include "base/wall_time.hpp"
 #include "cluster/links/beginning.hpp"
 #include "cluster/members/placement_records.hpp"
@@ -234,7 +233,7 @@ member::make_log(actors::log_parts&& parts) {
   if (!options_.own.is_edge)
     reachability_.start([this](const reachability::decision& next) {
       status_.broadcast(letter_kind::heartbeat, encode(next.to_send), false);
-      if (const auto probe = slow_nodes_.next_probe(*shards_.node()))
+      if (const auto probe = slow_nodes_.next_probe())
         status_.broadcast(letter_kind::probe, encode(*probe), false);
       yield_leadership(next.better_leaders);
     });
@@ -376,9 +375,6 @@ void member::keep_own_address() {
   if (options_.find_nodes
       && std::chrono::steady_clock::now() < follows_dns_until_)
     address_.follow(options_.find_nodes());
-  // An older program could not undo the change after a rollback.
-  if (!actors::has_feature(*shards_.node(), base::features::own_addresses))
-    return;
   const auto next = address_.compare(roster_.list());
   if (!next.message.empty())
     log(next.address.empty() ? links::severity::warning : links::severity::info,
@@ -716,7 +712,7 @@ void member::broadcast_report(std::string settings) {
   own.replicas = shards_.figures().replicas;
   if (!options_.own.is_edge) // no client depends on an edge node's disk
     own.disk = disk_.report(node);
-  else if (actors::has_feature(node, base::features::edge_channels))
+  else
     own.unlinked_peers = peers_lacking_a_channel(hub_->status());
   status_.publish(std::move(own));
 }

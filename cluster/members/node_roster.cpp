@@ -2,8 +2,6 @@
 
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/shards/shard_actor.hpp"
-#include "base/features/version_6.hpp"
-#include "base/features/version_9.hpp"
 #include "cluster/links/refusals.hpp"
 #include "cluster/members/placement_records.hpp"
 
@@ -203,14 +201,13 @@ void node_roster::maintain(const std::set<shard::node_id>* replicating,
   const auto placed = records.find(placement::key);
   if (!record) {
     // The placement comes first, or the shards would go to all listed nodes.
-    if (actors::has_feature(node, base::features::placement))
-      records.put(std::string{placement::key},
-                  placement::on_all({static_cast<shard::node_id>(self_)},
-                                    node.options.actors.shards, replicas)
-                    .text(),
-                  placed ? placed->revision : 0, {});
+    records.put(std::string{placement::key},
+                placement::on_all({static_cast<shard::node_id>(self_)},
+                                  node.options.actors.shards, replicas)
+                  .text(),
+                placed ? placed->revision : 0, {});
     auto founders = configured_;
-    if (!site.empty() && actors::has_feature(node, base::features::sites))
+    if (!site.empty())
       records.put(std::string{site_record::key},
                   site_record{.active = site}.text(), 0, {});
     else

@@ -21,11 +21,11 @@ struct NodeReport {
   disk @6 :DiskStatus;
   draining @7 :Bool; # the node refuses clients and should lead no shard
   cpuPercent @8 :UInt32; # of its process; 100 is one core
-  latePeers @9 :List(UInt64); # they answer its probes late; from version 9
+  latePeers @9 :List(UInt64); # they answer its probes late
   unlinkedPeers @10 :List(UInt64);
-  # An edge node lacks a channel with these storing nodes; from version 9.
+  # An edge node lacks a channel with these storing nodes.
   recoveryLagMs @11 :Int64 = -1;
-  # The age of a standby node's recovery point, or -1; from version 9.
+  # The age of a standby node's recovery point, or -1.
   copyEntries @12 :UInt64; # as in the Hello of link.capnp
   isPromoting @13 :Bool;   # the sender is about to restart for its promotion
 }
@@ -59,7 +59,7 @@ struct ReplicaStatus {
 
 struct ClusterTime {
   known @0 :Bool;       # nowMs is the time that the cluster agreed on
-  lowest @1 :UInt32;    # always 0, so that no older program sets the time alone
+  lowest @1 :UInt32;    # unused
   nowMs @2 :Int64;
   greatestMs @3 :Int64; # the latest time that the sender has stored
 }
@@ -114,7 +114,7 @@ struct Heartbeat {
 }
 
 struct Probe {
-  # Sent with each heartbeat from cluster version 9, and sent back by a reactor.
+  # Sent with each heartbeat, and sent back by a reactor.
   number @0 :UInt32;
   sentNs @1 :Int64; # by the monotonic clock of the node that asks
   isAnswer @2 :Bool;

@@ -1,7 +1,6 @@
 #include "cluster/members/peer_gate.hpp"
 
 #include "actors/routing/metadata/cluster_versions.hpp"
-#include "base/features/version_6.hpp"
 #include "cluster/links/beginning.hpp"
 #include "cluster/links/refusals.hpp"
 #include "cluster/members/notice.hpp"
@@ -93,17 +92,8 @@ std::optional<links::ending> peer_gate::check_edge(const links::hello& own,
   // A refusal ends the edge node, so an outdated member list must not cause it.
   if (auto refused = roster_.refusal(own, theirs))
     return is_current ? refused : links::not_ready(own, theirs);
-  if (links::has_data(theirs))
-    return std::nullopt;
-  if (!is_current)
+  if (!links::has_data(theirs) && !is_current)
     return links::not_ready(own, theirs);
-  if (const auto allowed =
-        actors::require_feature(*shards_.node(), base::features::edge_nodes);
-      !allowed)
-    return links::ending{links::cause::not_a_member,
-                         links::who(own) + " does not admit "
-                           + links::who(theirs) + " yet, because "
-                           + allowed.error().message};
   return std::nullopt;
 }
 

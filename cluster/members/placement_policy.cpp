@@ -15,10 +15,8 @@ namespace {
 class placement_round {
 public:
   placement_round(placement& layout, const std::vector<node_condition>& nodes,
-                  const placement_settings& settings)
-    : layout_(layout),
-      limits_zones_(settings.limits_zones) {
-    const auto replace_after = settings.replace_after;
+                  std::chrono::milliseconds replace_after)
+    : layout_(layout) {
     std::map<std::string, int> zones;
     for (const auto& condition : nodes) {
       auto& entry = nodes_[condition.node];
@@ -117,15 +115,16 @@ private:
       }));
   }
 
-  /// The most replicas that one zone may have of a shard with `count`. There is
-  /// no limit if the zones are too few or too small to keep to it.
+  /// The most replicas that one zone may have of a shard with `count`, which is
+  /// no majority. There is no limit if the zones are too few or too small to
+  /// keep to it. Absent members count, so a lost zone's replicas wait for it.
   int zone_limit(std::size_t count) {
     std::map<int, std::size_t> sizes;
     std::size_t places = 0;
     for (const auto node : members_)
       if (const auto& entry = nodes_[node]; entry.condition.has_started)
         places += ++sizes[entry.zone] <= count / 2 ? 1U : 0U;
-    return limits_zones_ && count < members_.size() && places >= count
+    return count < members_.size() && places >= count
              ? static_cast<int>(count / 2)
              : no_zone_limit;
   }
@@ -411,7 +410,6 @@ private:
   }
 
   placement& layout_;
-  bool limits_zones_;
   std::map<node_id, node_entry> nodes_;
   std::vector<node_id> members_; ///< without leaving nodes, ascending
 };
@@ -420,8 +418,8 @@ private:
 
 placement plan_placement(placement current,
                          const std::vector<node_condition>& nodes,
-                         const placement_settings& settings) {
-  placement_round{current, nodes, settings}.run();
+                         std::chrono::milliseconds replace_after) {
+  placement_round{current, nodes, replace_after}.run();
   return current;
 }
 

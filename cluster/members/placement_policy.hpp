@@ -26,14 +26,6 @@ struct node_condition {
   std::uint32_t rank = 0; ///< of its zone; see `zone_ranks`
 };
 
-struct placement_settings {
-  /// A node that is away for so long loses its replicas; 0 means never.
-  std::chrono::milliseconds replace_after{0};
-  /// No zone is given a majority of a shard's replicas if the members can avoid
-  /// that. Absent members count, so a lost zone's replicas wait for its return.
-  bool limits_zones = true;
-};
-
 namespace placement_limits {
 /// A shard with fewer replicas gets them at once, and not by moves.
 inline constexpr std::size_t replicas_min = 3;
@@ -49,8 +41,10 @@ inline constexpr std::chrono::seconds founding_wait{30};
 /// aims are, in this order: the right number of replicas on nodes that stay,
 /// different zones, better ranks, and even counts. A replica moves only if that
 /// serves one of them. The result depends on the arguments alone.
+/// @param replace_after  A node that is away for so long loses its replicas; 0
+///                       means never.
 placement plan_placement(placement current,
                          const std::vector<node_condition>& nodes,
-                         const placement_settings& settings);
+                         std::chrono::milliseconds replace_after);
 
 } // namespace troupe::cluster::members

@@ -1,6 +1,5 @@
 #include "cluster/members/placement_records.hpp"
 
-#include "base/features/version_9.hpp"
 #include "shard/split/split_record.hpp"
 #include "shard/version_record.hpp"
 
@@ -54,16 +53,6 @@ read_node_ranks(const actors::record_board& records) {
       ranks[shard::node_id{number}] = zones.rank_of(zone.value);
   }
   return ranks;
-}
-
-placement_settings
-read_placement_settings(const actors::record_board& records,
-                        std::chrono::milliseconds replace_after) {
-  const auto version = records.find(shard::version_record::key);
-  return {.replace_after = replace_after,
-          .limits_zones = version.has_value()
-                          && shard::version_record::parse(version->value).active
-                               >= base::features::zone_limits.since};
 }
 
 std::vector<node_condition>

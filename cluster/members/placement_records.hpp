@@ -29,11 +29,6 @@ zone_ranks read_zone_ranks(const actors::record_board& records);
 std::map<shard::node_id, std::uint32_t>
 read_node_ranks(const actors::record_board& records);
 
-/// Returns the settings of the policy at the active cluster version.
-placement_settings
-read_placement_settings(const actors::record_board& records,
-                        std::chrono::milliseconds replace_after);
-
 /// Returns what the records say about `members` and about the other nodes that
 /// `current` names, which are leaving. All of them count as running.
 std::vector<node_condition>

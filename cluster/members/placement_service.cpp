@@ -1,7 +1,6 @@
 #include "cluster/members/placement_service.hpp"
 
 #include "actors/routing/metadata/cluster_versions.hpp"
-#include "base/features/version_6.hpp"
 #include "cluster/members/node_list.hpp"
 #include "cluster/members/placement_records.hpp"
 
@@ -114,8 +113,7 @@ bool placement_service::is_suspended(shard::node_id node) const {
 
 void placement_service::announce(const std::string& zone) {
   auto& node = on_.shared();
-  if (*is_writing_ || !node.records.find(node_list::key)
-      || !actors::has_feature(node, base::features::placement))
+  if (*is_writing_ || !node.records.find(node_list::key))
     return;
   const bool is_drained = node.drain.refuses_clients.load();
   if (const auto stored = node.records.find(zone_key(self()));
@@ -166,9 +164,7 @@ void placement_service::plan(const placement_options& options,
       watch_.replace(next);
     return;
   }
-  const auto settings =
-    read_placement_settings(on_.shared().records, options.replace_after);
-  if (const auto next = plan_placement(current, nodes, settings);
+  if (const auto next = plan_placement(current, nodes, options.replace_after);
       next != current)
     watch_.replace(next);
 }

@@ -84,9 +84,7 @@ bool is_any_move_due(const cluster_view& view, const placement& current,
     condition.has_started = true;
     condition.is_drained = false;
   }
-  const auto settings =
-    read_placement_settings(records, std::chrono::milliseconds{0});
-  return plan_placement(current, nodes, settings) != current;
+  return plan_placement(current, nodes, {}) != current;
 }
 
 } // namespace

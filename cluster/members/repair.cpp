@@ -1,7 +1,6 @@
 #include "cluster/members/repair.hpp"
 
-#include "base/features/log_segments.hpp"
-#include "base/features/repairs.hpp"
+#include "base/replayed_features.hpp"
 #include "base/whole_file.hpp"
 #include "cluster/raft/older_entries.hpp"
 #include "shard/flat_record.hpp"

@@ -1,7 +1,6 @@
 #include "cluster/members/site_service.hpp"
 
 #include "actors/routing/metadata/cluster_versions.hpp"
-#include "base/features/version_9.hpp"
 #include "cluster/members/placement_records.hpp"
 
 #include <algorithm>
@@ -145,8 +144,7 @@ bool site_service::establish(const std::string& site,
   auto& node = on_.shared();
   // A cluster without a member list is being founded, with its own placement.
   if (site.empty() || sites_.revision() != 0 || storing.empty()
-      || node.records.revision_of(node_list::key) == 0
-      || !actors::has_feature(node, base::features::sites))
+      || node.records.revision_of(node_list::key) == 0)
     return false;
   // Without a placement, every storing node would vote.
   if (node.records.revision_of(placement::key) == 0)
@@ -195,9 +193,7 @@ placement site_service::plan(const placement& current,
            || (entry != nullptr && entry->who.site.empty()
                && !current.has_replica_on(one.node));
   });
-  return plan_placement(
-    std::move(next), nodes,
-    read_placement_settings(records, options.replace_after));
+  return plan_placement(std::move(next), nodes, options.replace_after);
 }
 
 } // namespace troupe::cluster::members

@@ -2,7 +2,6 @@
 
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/shards/reactor.hpp"
-#include "base/features/version_9.hpp"
 
 namespace troupe::cluster::members {
 
@@ -22,9 +21,8 @@ slow_node_watch::slow_node_watch(std::chrono::milliseconds threshold,
     transport_(transport),
     delays_(threshold) {}
 
-std::optional<delay_probe>
-slow_node_watch::next_probe(const actors::shared_state& node) {
-  if (!probes_ || !actors::has_feature(node, base::features::slow_nodes))
+std::optional<delay_probe> slow_node_watch::next_probe() {
+  if (!probes_)
     return std::nullopt;
   const std::lock_guard lock(mutex_);
   return delay_probe{probes_sent_++, probe_clock_ns(), false};

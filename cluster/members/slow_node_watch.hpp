@@ -26,8 +26,8 @@ public:
   /// @param transport  outlives the node's reactors.
   slow_node_watch(std::chrono::milliseconds threshold, post& transport);
 
-  /// Returns the probe to send to all storing nodes, if they understand it.
-  std::optional<delay_probe> next_probe(const actors::shared_state& node);
+  /// Returns the probe to send to all storing nodes.
+  std::optional<delay_probe> next_probe();
   void receive(const actors::shared_state& node, links::node_id from,
                delay_probe probe);
 

@@ -30,7 +30,7 @@ bool snapshot_window::confirm(std::uint64_t wanted, time_point now) {
   const auto count = static_cast<std::size_t>(wanted - oldest);
   if (now - unconfirmed_.front().sent_at > window_delay_max)
     parts_allowed_ = std::max<std::size_t>(parts_allowed_ / 2, 1);
-  else if (may_grow_)
+  else
     parts_allowed_ = std::min(parts_allowed_ + count, window_parts_max);
   for (std::size_t i = 0; i < count; ++i) {
     bytes_ -= unconfirmed_.front().bytes;

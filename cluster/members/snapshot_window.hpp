@@ -18,10 +18,6 @@ public:
   /// The last part that is sent may reach beyond it.
   static constexpr std::size_t bytes_max = std::size_t{4} << 20;
 
-  /// @param may_grow  false keeps the window at one part. Before cluster
-  ///                  version 9, a receiver drops parts while it writes one.
-  explicit snapshot_window(bool may_grow) : may_grow_(may_grow) {}
-
   bool has_room() const noexcept;
   /// Notes that the part with `next_number` is being sent.
   void add(std::size_t bytes, time_point now);
@@ -36,7 +32,6 @@ private:
     time_point sent_at{};
   };
 
-  bool may_grow_;
   std::deque<part> unconfirmed_;
   std::size_t bytes_ = 0; ///< of `unconfirmed_`
   std::size_t parts_allowed_ = 1;

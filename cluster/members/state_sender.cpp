@@ -2,7 +2,6 @@
 
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/shards/reactor.hpp"
-#include "base/features/version_9.hpp"
 #include "shard/log/raft_records.hpp"
 #include "shard/state/row_codec.hpp"
 #include "storage/keys.hpp"
@@ -179,8 +178,6 @@ void state_sender::opened(node_id to, std::uint64_t number, log_index index) {
     return;
   }
   x.start = log_.at(index);
-  x.window = snapshot_window{
-    actors::has_feature(at_.on.shared(), base::features::snapshot_windows)};
   x.may_read = true;
   newest_index_ = std::max(newest_index_, index);
   read(to, x);

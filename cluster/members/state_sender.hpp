@@ -70,7 +70,7 @@ private:
     /// For the thread that reads; null until the transfer's first turn.
     std::shared_ptr<reading> rows;
     shard::log_start start;
-    snapshot_window window{false};
+    snapshot_window window;
     std::chrono::steady_clock::time_point heard;
     /// When the receiver last said that it waits for its disk.
     std::chrono::steady_clock::time_point repeated;

@@ -9,8 +9,8 @@
 namespace troupe::net::drivers {
 
 /// The declarations, with a connector's prefix `parameters.` or without it.
-/// Those of Sentinel and Cluster have no default, so that older nodes can read
-/// the stored definition of a single server.
+/// Those of Sentinel and Cluster have no default, so that the stored
+/// definition of a single server lacks them.
 constexpr auto redis_settings(bool of_connector) {
   auto all = std::to_array<setting>({
     {"parameters.redis_type", setting::kind::text,

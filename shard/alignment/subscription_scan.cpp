@@ -2,7 +2,7 @@
 // wildcard filter has rows in every shard, so point reads would take too long.
 // Both families are ordered by Client Identifier, and are merged instead.
 
-#include "base/features/version_9.hpp"
+#include "base/replayed_features.hpp"
 #include "shard/alignment/scan_context.hpp"
 #include "shard/devices/hold_mirror.hpp"
 #include "shard/sink_names.hpp"

@@ -1,6 +1,6 @@
 #include "shard/devices/answer_publisher.hpp"
 
-#include "base/features/version_9.hpp"
+#include "base/replayed_features.hpp"
 #include "devices/requests.hpp"
 
 namespace troupe::shard {
@@ -116,8 +116,7 @@ void answer_publisher::publish_event(const devices::receipt& finished,
 
 void answer_publisher::publish_audit_event(const std::string& entry,
                                            time_point now) {
-  publish_columns(
-    devices::device_event::audit, [&] { return entry; }, now);
+  publish_columns(devices::device_event::audit, [&] { return entry; }, now);
 }
 
 void answer_publisher::publish_message(std::string_view topic,

@@ -1,7 +1,6 @@
 #include "shard/devices/device_handler.hpp"
 
-#include "base/features/version_8.hpp"
-#include "base/features/version_9.hpp"
+#include "base/replayed_features.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -119,7 +118,7 @@ bool device_handler::serve(const publish_command& sent, time_point now) {
     topic.is_shadow_request()
       ? handle_shadow(subject, topic, payload, sender.throttled, now).answers
       : executions_.handle(
-        subject, {topic, payload, sender.throttled, subject != nullptr}, now);
+          subject, {topic, payload, sender.throttled, subject != nullptr}, now);
   if (!found)
     found = unknown_device(topic.device, sender);
   count_answer(answers);

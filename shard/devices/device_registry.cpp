@@ -1,6 +1,6 @@
 #include "shard/devices/device_registry.hpp"
 
-#include "base/features/version_9.hpp"
+#include "base/replayed_features.hpp"
 #include "devices/rotation.hpp"
 #include "devices/timeline_events.hpp"
 #include "devices/topics.hpp"

@@ -1,6 +1,6 @@
 #include "shard/devices/execution_handler.hpp"
 
-#include "base/features/version_9.hpp"
+#include "base/replayed_features.hpp"
 #include "devices/desired_job.hpp"
 #include "devices/scoped_name.hpp"
 #include "devices/timeline_events.hpp"
@@ -218,8 +218,8 @@ bool execution_handler::update(const devices::update_executions& change,
       return change.action == execution_action::announce
                ? devices::announce_execution(working, change.job)
                : devices::cancel_execution(
-                 working, change.job,
-                 change.action != execution_action::cancel_queued);
+                   working, change.job,
+                   change.action != execution_action::cancel_queued);
     });
   const auto after = executions_.find(name, change.job);
   if (!after || change.action != execution_action::erase)

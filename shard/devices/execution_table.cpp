@@ -1,6 +1,6 @@
 #include "shard/devices/execution_table.hpp"
 
-#include "base/features/approvals.hpp"
+#include "base/replayed_features.hpp"
 
 #include <algorithm>
 #include <utility>

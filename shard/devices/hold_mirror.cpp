@@ -1,7 +1,6 @@
 #include "shard/devices/hold_mirror.hpp"
 
-#include "base/features/version_8.hpp"
-#include "base/features/version_9.hpp"
+#include "base/replayed_features.hpp"
 #include "devices/topics.hpp"
 #include "shard/rules.hpp"
 #include "shard/sink_names.hpp"

@@ -1,6 +1,6 @@
 #include "shard/devices/kind_table.hpp"
 
-#include "base/features/schemas.hpp"
+#include "base/replayed_features.hpp"
 
 #include <utility>
 

@@ -1,8 +1,6 @@
 #include "shard/devices/receipt_tracker.hpp"
 
-#include "base/features/receipts.hpp"
-#include "base/features/split.hpp"
-#include "base/features/version_9.hpp"
+#include "base/replayed_features.hpp"
 #include "protocol/origin.hpp"
 
 #include <algorithm>

@@ -1,6 +1,6 @@
 #include "shard/devices/timeline_store.hpp"
 
-#include "base/features/version_9.hpp"
+#include "base/replayed_features.hpp"
 #include "devices/topics.hpp"
 #include "shard/state/shard_outbox.hpp"
 

@@ -1,7 +1,6 @@
 #include "shard/groups/cluster_groups.hpp"
 
-#include "base/features/groups.hpp"
-#include "base/features/takeovers.hpp"
+#include "base/replayed_features.hpp"
 #include "shard/groups/chosen_assignment.hpp"
 #include "shard/groups/node_choice.hpp"
 

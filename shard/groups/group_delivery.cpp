@@ -1,6 +1,6 @@
 #include "shard/groups/group_delivery.hpp"
 
-#include "base/features/groups.hpp"
+#include "base/replayed_features.hpp"
 #include "shard/groups/chosen_assignment.hpp"
 
 #include <algorithm>

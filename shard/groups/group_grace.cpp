@@ -1,6 +1,6 @@
 #include "shard/groups/group_grace.hpp"
 
-#include "base/features/groups.hpp"
+#include "base/replayed_features.hpp"
 
 #include <cassert>
 

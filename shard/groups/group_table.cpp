@@ -1,6 +1,6 @@
 #include "shard/groups/group_table.hpp"
 
-#include "base/features/groups.hpp"
+#include "base/replayed_features.hpp"
 #include "shard/groups/group_dispatch.hpp"
 
 #include <algorithm>

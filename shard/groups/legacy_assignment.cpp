@@ -1,6 +1,6 @@
 #include "shard/groups/legacy_assignment.hpp"
 
-#include "base/features/groups.hpp"
+#include "base/replayed_features.hpp"
 #include "shard/groups/node_choice.hpp"
 
 #include <algorithm>

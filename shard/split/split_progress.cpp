@@ -1,6 +1,6 @@
 #include "shard/split/split_progress.hpp"
 
-#include "base/features/split.hpp"
+#include "base/replayed_features.hpp"
 #include "shard/record_error.hpp"
 #include "shard/streams/stream_store.hpp"
 

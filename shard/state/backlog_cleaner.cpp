@@ -1,7 +1,6 @@
 #include "shard/state/backlog_cleaner.hpp"
 
-#include "base/features/quotas.hpp"
-#include "base/features/version_9.hpp"
+#include "base/replayed_features.hpp"
 
 #include <algorithm>
 #include <utility>

@@ -1,6 +1,6 @@
 #include "shard/state/checksum_scan.hpp"
 
-#include "base/features/quotas.hpp"
+#include "base/replayed_features.hpp"
 #include "protocol/hash.hpp"
 #include "shard/devices/device_codec.hpp"
 #include "shard/log/raft_records.hpp"

@@ -1,6 +1,6 @@
 #include "shard/state/node_incarnations.hpp"
 
-#include "base/features/version_9.hpp"
+#include "base/replayed_features.hpp"
 #include "shard/rules.hpp"
 
 #include <algorithm>

@@ -1,8 +1,7 @@
 #include "shard/state/publish_handler.hpp"
 
 #include "base/features/expiry.hpp"
-#include "base/features/order.hpp"
-#include "base/features/version_9.hpp"
+#include "base/replayed_features.hpp"
 #include "protocol/origin.hpp"
 #include "shard/inbound_probe.hpp"
 #include "shard/rules.hpp"

@@ -1,6 +1,6 @@
 #include "shard/state/retained_index.hpp"
 
-#include "base/features/retained_index.hpp"
+#include "base/replayed_features.hpp"
 #include "shard/state/row_codec.hpp"
 
 #include <algorithm>

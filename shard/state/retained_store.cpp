@@ -1,6 +1,6 @@
 #include "shard/state/retained_store.hpp"
 
-#include "base/features/retained_index.hpp"
+#include "base/replayed_features.hpp"
 #include "protocol/topic.hpp"
 #include "shard/state/retained_index.hpp"
 #include "shard/state/retained_scan.hpp"

@@ -1,8 +1,6 @@
 #include "shard/state/session_owners.hpp"
 
-#include "base/features/connects.hpp"
-#include "base/features/takeovers.hpp"
-#include "base/features/version_9.hpp"
+#include "base/replayed_features.hpp"
 #include "shard/rules.hpp"
 #include "shard/state/client_presence.hpp"
 

@@ -1,7 +1,6 @@
 #include "shard/state/session_store.hpp"
 
-#include "base/features/order.hpp"
-#include "base/features/version_9.hpp"
+#include "base/replayed_features.hpp"
 #include "devices/changes.hpp"
 #include "devices/topics.hpp"
 #include "protocol/origin.hpp"
@@ -150,7 +149,7 @@ void session_store::take_over(const std::string& client_id, session_row& row,
 }
 
 void session_store::arm(const std::string& client_id, session_row& row,
-                        time_point session_row::*of, time_point due) {
+                        time_point session_row::* of, time_point due) {
   const auto kind = of == &session_row::expires    ? timer_kind::session
                     : of == &session_row::will_due ? timer_kind::will
                                                    : timer_kind::claim;

@@ -1,10 +1,7 @@
 #include "shard/state/shard_state_machine.hpp"
 
-#include "base/features/audit.hpp"
-#include "base/features/cursors.hpp"
 #include "base/features/expiry.hpp"
-#include "base/features/quotas.hpp"
-#include "base/features/version_9.hpp"
+#include "base/replayed_features.hpp"
 #include "protocol/hash.hpp"
 #include "shard/audit/audit_format.hpp"
 #include "shard/state/client_presence.hpp"
@@ -20,9 +17,8 @@ namespace troupe::shard {
 namespace {
 
 template <class Part, class Command>
-concept handles = requires(Part& part, Command& x) {
-  part.on(x, time_point{});
-};
+concept handles =
+  requires(Part& part, Command& x) { part.on(x, time_point{}); };
 
 template <class Part, class Command>
 void apply_if_handled(Part& part, Command& x, time_point now) {

@@ -1,6 +1,6 @@
 #include "shard/state/shard_version.hpp"
 
-#include "base/features/version_6.hpp"
+#include "base/replayed_features.hpp"
 #include "shard/rules.hpp"
 
 #include <algorithm>

@@ -1,6 +1,6 @@
 #include "storage/encryption/conversion.hpp"
 
-#include "base/features/audit.hpp"
+#include "base/replayed_features.hpp"
 #include "storage/data_format.hpp"
 #include "storage/encryption/directory_keys.hpp"
 #include "storage/encryption/stream_file.hpp"

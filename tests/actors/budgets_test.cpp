@@ -41,8 +41,7 @@ struct queued_frame {
 
   bool closes_gate_after(std::chrono::milliseconds delay) {
     now = feed_start + delay;
-    leader.watch().review(
-      true, late, [](std::uint32_t) { return false; }, now);
+    leader.watch().review(true, late, [](std::uint32_t) { return false; }, now);
     leader.review_congestion(false, nodes, now);
     leader.owe_frames();
     leader.send(now);
@@ -96,14 +95,15 @@ BOOST_AUTO_TEST_CASE(one_shard_has_as_many_reads_under_way_as_sixteen) {
 }
 
 BOOST_AUTO_TEST_CASE(one_shard_holds_as_many_pictures_for_members_as_sixteen) {
-  using members = group_arrivals::members;
   const auto picture = feed_message("t", std::string(200'000, '.'));
   for (const std::size_t shards : {1, 16}) {
     group_arrivals waiting;
     waiting.share_among(shards);
-    for (std::uint64_t i = 1; i <= 100; ++i)
-      waiting.add({"g", "t", picture, {0, i}, 0, {}}, members::full);
-    BOOST_TEST(waiting.resume("g", "t", members::ready).ready.size()
+    // The pictures wait behind a message that has to be read.
+    const auto read = waiting.add({"g", "t", {}, {0, 1}, 0, {}}).read;
+    for (std::uint64_t i = 2; i <= 100; ++i)
+      waiting.add({"g", "t", picture, {0, i}, 0, {}});
+    BOOST_TEST(waiting.supply(read.value(), {}).ready.size() - 1
                == (shards == 1 ? 84U : 6U));
   }
 }

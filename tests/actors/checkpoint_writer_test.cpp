@@ -26,8 +26,6 @@ texts topics_of(const std::vector<shard::kept_message>& kept) {
 
 /// All its stored messages are in shard 0.
 struct writing_session {
-  writing_session() { writer.become_exact(); }
-
   static protocol::outbound own(std::string_view topic,
                                 qos level = qos::at_least_once) {
     protocol::outbound x;

@@ -94,8 +94,7 @@ feed_frame sample_frame() {
   (*records)["key"] = {38, "value"};
   troupe::base::packed_map users;
   users.put({"user/ann", 39, "ann:*"});
-  for (const bool sends_blocks : {false, true})
-    items.emplace_back(metadata_snapshot{41, records, users, sends_blocks});
+  items.emplace_back(metadata_snapshot{41, records, users});
   items.emplace_back(incarnation_seen{receiver});
   items.emplace_back(repeated_copy{{feed_message("t"), {3, 18}}, receiver, 4});
   items.emplace_back(
@@ -111,8 +110,7 @@ feed_frame sample_frame() {
   items.emplace_back(awaited_forward{39, {1, 40}});
   items.emplace_back(outbox_confirmed{{1, 40}});
   items.emplace_back(forward_applied{{2, 42}});
-  items.emplace_back(
-    lost_connection{3, "client", "user", true, std::chrono::milliseconds{43}});
+  items.emplace_back(lost_connection{3, "client", "user"});
   items.emplace_back(
     metadata_change{41, 0, "key", shard::shared_record{1, ""}});
   items.emplace_back(metadata_change{41, 1, "key", std::nullopt});

@@ -21,14 +21,12 @@ using troupe::actors::inbound_step;
 using troupe::actors::inbound_steps;
 using troupe::protocol::reason_code;
 using arrival = inbound_messages::arrival;
-using recovery = inbound_messages::recovery;
 using byte = std::uint8_t;
 
 /// What may happen in one search. The numbers are upper limits.
 struct scenario {
-  recovery recovers = recovery::survey;
+  bool surveys = true;
   bool is_mqtt5 = true; ///< MQTT 3 repeats PUBLISH, and is told of no refusal.
-  bool changes_topics = true;
   byte identifiers = 1;
   byte messages = 2;
   byte reconnects = 2;
@@ -39,11 +37,11 @@ struct scenario {
 
 /// A packet of the client, a command for a shard, or a shard's answer.
 struct item {
-  enum kind : byte { publish, pubrel, note, release, survey, probe, fence };
+  enum kind : byte { publish, pubrel, note, release, survey, fence };
   kind what = publish;
   byte id = 0;
-  byte value = 0;         ///< a message, a shard or a result
-  bool is_marked = false; ///< It has DUP, or is of an earlier connection.
+  byte value = 0;                ///< a message, a shard or a result
+  bool is_marked = false;        ///< It is of an earlier connection.
   std::array<byte, 2> digests{}; ///< by identifier
 };
 
@@ -83,7 +81,6 @@ struct surroundings {
     std::array<byte, 2> digest_in_shard{};
   };
   struct message {
-    byte first_shard = nowhere;
     byte arrivals = 0;
     bool is_refused = false;
   };
@@ -116,16 +113,16 @@ struct world : surroundings {
 
   // ---- the client ----------------------------------------------------------
 
-  void send(byte id, bool dup) {
+  void send(byte id) {
     auto& one = ids[id];
     const bool releases = one.now == awaits_pubcomp;
     ++(releases ? one.open_pubrels : one.open_publishes);
-    input.push({releases ? item::pubrel : item::publish, id, one.message, dup});
+    input.push({releases ? item::pubrel : item::publish, id, one.message});
   }
   void begin_message(byte id) {
     ids[id].now = awaits_pubrec;
     ids[id].message = --left.messages;
-    send(id, false);
+    send(id);
   }
   void on_pubrec(byte id, reason_code reason) {
     auto& one = ids[id];
@@ -135,7 +132,7 @@ struct world : surroundings {
     require(sent.is_refused || sent.arrivals != 0, "a message is lost");
     one.now = reason == reason_code::success ? awaits_pubcomp : idle;
     if (one.now == awaits_pubcomp)
-      send(id, false);
+      send(id);
   }
   void on_pubcomp(byte id) {
     require(ids[id].open_pubrels-- != 0, "a PUBCOMP answers nothing");
@@ -166,10 +163,6 @@ struct world : surroundings {
         commands[home].push({item::release, id});
       else if (step.what == kind::survey)
         to_topic_shard(shard, {item::survey});
-      else if (step.what == kind::probe)
-        to_topic_shard(shard, {item::probe, id});
-      else if (step.what == kind::refused)
-        messages[ids[id].message].is_refused = true;
       else if (step.what == kind::resume)
         is_input_held = false;
     }
@@ -196,7 +189,6 @@ struct world : surroundings {
   }
   void accept(byte shard) {
     const auto next = input.pop();
-    messages[next.value].first_shard = left.changes_topics ? nowhere : shard;
     session.propose(next.id, digest_of(next.value));
     to_topic_shard(shard, {item::publish, next.id, next.value});
   }
@@ -205,9 +197,6 @@ struct world : surroundings {
     const auto next = input.pop();
     const auto told =
       left.is_mqtt5 ? reason_code::not_authorized : reason_code::success;
-    if (next.is_marked && session.needs_probes())
-      return carry_out(
-        session.probe(next.id, digest_of(next.value), told, false));
     messages[next.value].is_refused = true;
     carry_out(session.answer(next.id, digest_of(next.value), told));
   }
@@ -223,8 +212,6 @@ struct world : surroundings {
         x.value != 0 ? reason_code::success : reason_code::quota_exceeded));
     else if (x.what == item::survey)
       carry_out(session.on_surveyed(from, found));
-    else if (x.what == item::probe)
-      carry_out(session.on_probed(x.id, from, x.value != 0));
     else
       carry_out(session.on_noted(x.id, x.what == item::note));
   }
@@ -237,8 +224,7 @@ struct world : surroundings {
       for (auto& one : ids)
         one.now = idle;
     }
-    const bool knows_all =
-      !has_crashed && session.knows_all() && left.recovers == recovery::survey;
+    const bool knows_all = !has_crashed && session.knows_all();
     while (!has_crashed && commands[home].size != 0)
       apply_at_home();
     for (byte shard = 0; shard < 2; ++shard) {
@@ -252,15 +238,14 @@ struct world : surroundings {
     commands = answers = {};
     input = {};
     is_input_held = false;
-    session = inbound_messages{
-      {{}, 2, true, true, knows_all ? recovery::not_needed : left.recovers}};
+    session = inbound_messages{{{}, 2, true, true, !knows_all && left.surveys}};
     std::vector<troupe::shard::inbound_place> noted;
     for (byte id = 0; id < 2; ++id) {
       if (ids[id].noted_in != nowhere)
         noted.push_back({id, ids[id].noted_in, ids[id].noted_digest});
       ids[id].open_publishes = ids[id].open_pubrels = 0;
       if (ids[id].now != idle)
-        send(id, left.recovers != recovery::survey); // Surveys need no DUP.
+        send(id);
     }
     session.restore(noted);
     if (has_former)
@@ -277,8 +262,7 @@ struct world : surroundings {
   void apply_in(byte shard, bool is_full) {
     const auto x = commands[shard].pop();
     const byte held = ids[x.id].digest_in_shard[shard];
-    const bool is_known =
-      x.what == item::probe ? held != 0 : held == digest_of(x.value);
+    const bool is_known = held == digest_of(x.value);
     if (x.what == item::fence) {
       late[shard] = {};
     } else if (x.what == item::survey) {
@@ -288,7 +272,7 @@ struct world : surroundings {
          0,
          false,
          {ids[0].digest_in_shard[shard], ids[1].digest_in_shard[shard]}});
-    } else if (x.what == item::probe || is_full) {
+    } else if (is_full) {
       answers[shard].push({x.what, x.id, is_known});
     } else {
       store(shard, x);
@@ -338,11 +322,11 @@ struct world : surroundings {
     std::string made(
       reinterpret_cast<const char*>(static_cast<const surroundings*>(this)),
       sizeof(surroundings));
-    for (const auto fact : {session.open(), session.probes(),
-                            static_cast<std::size_t>(session.classify(0, 0)),
-                            static_cast<std::size_t>(session.classify(1, 0)),
-                            std::size_t{session.has_postponed()},
-                            std::size_t{session.knows_all()}})
+    for (const auto fact :
+         {session.open(), static_cast<std::size_t>(session.classify(0, 0)),
+          static_cast<std::size_t>(session.classify(1, 0)),
+          std::size_t{session.has_postponed()},
+          std::size_t{session.knows_all()}})
       made += static_cast<char>(fact);
     return made;
   }
@@ -395,7 +379,7 @@ private:
                && (phase == world::awaits_pubcomp || !now.left.is_mqtt5),
              [&](world& x) {
                --x.left.repetitions;
-               x.send(id, true);
+               x.send(id);
              });
     }
     for (const bool has_crashed : {false, true}) {
@@ -415,10 +399,8 @@ private:
       return;
     if (!now.has_fresh_input())
       return branch(now, true, [](world& x) { x.read_other_packet(); });
-    const auto first = now.messages[now.input.items[0].value].first_shard;
     for (byte shard = 0; shard < 2; ++shard)
-      branch(now, first == nowhere || first == shard,
-             [&](world& x) { x.accept(shard); });
+      branch(now, true, [&](world& x) { x.accept(shard); });
     branch(now, now.left.refusals != 0, [](world& x) { x.refuse(); });
   }
   void move_shards(const world& now) {
@@ -505,10 +487,8 @@ BOOST_AUTO_TEST_CASE(a_survey_does_not_revive_a_released_identifier) {
              == "");
 }
 
-BOOST_AUTO_TEST_CASE(probes_suffice_only_while_the_topic_stays) {
-  for (const bool is_mqtt5 : {true, false})
-    BOOST_TEST(search{}.run({recovery::probes, is_mqtt5, false}) == "");
-  BOOST_TEST(search{}.run({recovery::probes, true, true}) != "");
+BOOST_AUTO_TEST_CASE(the_search_finds_a_fault_if_no_shard_is_surveyed) {
+  BOOST_TEST(search{}.run({.surveys = false, .refusals = 0}) != "");
 }
 
 BOOST_AUTO_TEST_CASE(mqtt5_4_3_3_11_each_pubrel_has_its_own_pubcomp) {

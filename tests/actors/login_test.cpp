@@ -616,8 +616,7 @@ BOOST_AUTO_TEST_CASE(only_an_unambiguous_account_is_named_in_a_claim) {
   among_tenants x;
   const auto account_of = [&x](const std::string& tenant) {
     BOOST_TEST(x.admits(auth::account{.user_name = {}, .tenant = tenant}));
-    BOOST_TEST(x.its.command({}).user->account == 0U);
-    return x.its.command({}, true).user->account;
+    return x.its.command({}).user->account;
   };
   BOOST_TEST(account_of("north") == 0U);
   x.access.unambiguous_links = {"known"};

@@ -210,25 +210,8 @@ BOOST_AUTO_TEST_CASE(an_operator_condemns_a_message_also_without_trials) {
   BOOST_TEST(!rig.table.is_active());
 }
 
-BOOST_AUTO_TEST_CASE(a_witness_passes_no_message_of_its_topic_and_publisher) {
-  witness_rig rig;
-  rig.scope.may_reorder = true;
-  rig.restore("cmd/7/lock", 1);
-  rig.restore("cmd/7/lock", 1);
-  rig.queue("cmd/7/unlock", 1); // It has the same topic key.
-  BOOST_TEST(rig.choose() == "none");
-  rig.queue("cmd/7/lock", 2);
-  BOOST_TEST(rig.choose() == "cmd/7/lock 2");
-  rig.queue("a", 1);
-  rig.queue("a", 2);
-  rig.queue("b", 1);
-  for (const auto* next : {"a 1", "b 1", "a 1"})
-    BOOST_TEST(rig.choose() == next);
-}
-
 BOOST_AUTO_TEST_CASE(no_witness_passes_a_retained_message_of_its_topic) {
   witness_rig rig;
-  rig.scope.may_reorder = true;
   rig.restore("state", 1, true);
   rig.queue("state", 2);
   BOOST_TEST(rig.choose() == "none");

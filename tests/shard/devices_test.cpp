@@ -1,7 +1,6 @@
 // Devices, shadows and executions in a shard's state machine.
 
-#include "base/features/version_8.hpp"
-#include "base/features/version_9.hpp"
+#include "base/replayed_features.hpp"
 #include "devices/requests.hpp"
 #include "tests/shard/device_support.hpp"
 #include "tests/shard/test_cluster.hpp"

@@ -1,6 +1,6 @@
 // Who is reported to lose how many stored messages.
 
-#include "base/features/version_8.hpp"
+#include "base/replayed_features.hpp"
 #include "shard/log_codec.hpp"
 #include "tests/shard/test_cluster.hpp"
 

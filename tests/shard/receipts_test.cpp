@@ -1,6 +1,6 @@
 // Receipts and idempotency keys in the state machines of shards.
 
-#include "base/features/version_9.hpp"
+#include "base/replayed_features.hpp"
 #include "tests/shard/device_support.hpp"
 #include "tests/shard/test_cluster.hpp"
 

@@ -1,7 +1,7 @@
 // The split of the only shard: its cut, the division of its rows, and the order
 // of a group's messages across it.
 
-#include "base/features/split.hpp"
+#include "base/replayed_features.hpp"
 #include "shard/alignment/mismatch_scan.hpp"
 #include "shard/log/raft_records.hpp"
 #include "shard/split/row_division.hpp"

@@ -1,6 +1,6 @@
 // The timelines that a shard keeps for its devices.
 
-#include "base/features/version_8.hpp"
+#include "base/replayed_features.hpp"
 #include "devices/timeline_events.hpp"
 #include "tests/shard/device_support.hpp"
 

@@ -1,6 +1,6 @@
 // The cluster version of a shard, in its log, its rows and the metadata.
 
-#include "base/features/version_6.hpp"
+#include "base/replayed_features.hpp"
 #include "shard/log_codec.hpp"
 #include "shard/version_record.hpp"
 #include "tests/shard/row_store.hpp"

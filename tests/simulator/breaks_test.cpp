@@ -81,27 +81,13 @@ BOOST_AUTO_TEST_CASE(a_topic_that_moves_before_it_has_drained_is_noticed) {
                {"I14"});
 }
 
-/// A door's own session gets two topics in the wrong order (I13), and a member
-/// of a group gets one hashed topic so (I14).
+/// A door's own session gets two topics in the wrong order.
 BOOST_AUTO_TEST_CASE(a_witness_that_overtakes_a_command_is_noticed) {
-  run_options how{.events = 600,
-                  .machine = {.shards = 1,
-                              .hashes_topics = true,
-                              .reorders_for_poison = true},
-                  .has_bad_lines = true};
-  std::set<std::string> found;
-  for (how.seed = 1; found.size() < 2; ++how.seed) {
-    BOOST_REQUIRE_MESSAGE(how.seed <= 100, "100 runs have not found both");
-    const auto result = simulate(how);
-    if (result.violations.empty())
-      continue;
-    const auto& first = result.violations.front();
-    std::cout << "run " << how.seed << ": " << first << '\n';
-    BOOST_REQUIRE_MESSAGE(first.starts_with("I13: door")
-                            || first.starts_with("I14: door"),
-                          result.report);
-    found.insert(first.substr(0, 3));
-  }
+  finds_broken(rule::witnesses_keep_order,
+               {.events = 600,
+                .machine = {.shards = 1, .hashes_topics = true},
+                .has_bad_lines = true},
+               {"I13"});
 }
 
 BOOST_AUTO_TEST_SUITE_END()

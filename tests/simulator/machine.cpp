@@ -5,7 +5,6 @@
 #include "actors/clients/groups/suspect_table.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/shards/shard_actor.hpp"
-#include "base/features/log_segments.hpp"
 #include "storage/data_format.hpp"
 
 #include <algorithm>
@@ -109,12 +108,10 @@ void machine::start() {
   node_ =
     std::make_unique<actors::node>(options(), [](const actors::log_line&) {});
   node_->shared().suspects->set_enabled(true); // `durable.set_poison_aside`
-  node_->shared().suspects->set_reordering(shape_.reorders_for_poison);
   node_->start();
   if (!shape_.make_log)
     raise_version();
-  else if (node_->shared().options.max_version
-           >= base::features::log_segments.since)
+  else
     node_->shared().storage->log().use_segments();
 }
 

@@ -42,8 +42,7 @@ struct machine_shape {
   bool reuses_identifiers = false;
   /// A few messages fill the queue of a session.
   bool short_queues = false;
-  bool hashes_topics = false;       ///< the strategy of shared groups
-  bool reorders_for_poison = false; ///< `durable.reorder_for_poison`
+  bool hashes_topics = false; ///< the strategy of shared groups
   dead_letter_handler on_dead_letter{};
   std::function<void(actors::node_options&)> configures{}; ///< beyond the usual
   std::chrono::milliseconds wall_ahead{0}; ///< what its wall clock is wrong by

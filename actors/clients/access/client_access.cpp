@@ -10,7 +10,6 @@
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/shards/reactor.hpp"
 #include "auth/lockout_name.hpp"
-#include "base/features/version_9.hpp"
 #include "devices/renewal.hpp"
 #include "devices/topics.hpp"
 
@@ -296,9 +295,6 @@ auth::decision client_access::may_leave_will(const client_view& client,
       access.checks_all_wills && access.authorization && !is_for_device
       && (client.account.superuser || !client.asks_rules))
     return may_leave_exempt_will(client, what, whole_topic);
-  const bool may_request =
-    is_for_device && !is_delayed
-    && has_feature(client.on.shared(), base::features::device_requests);
   if (!will_
       && (client.asks_rules || is_for_device
           || client.account.has_unstored_rights()))
@@ -307,7 +303,7 @@ auth::decision client_access::may_leave_will(const client_view& client,
     is_delayed ? may_delay(client, what, whole_topic) : auth::decision::allow;
   if (answer == auth::decision::allow)
     answer = is_for_device
-               ? may_publish_for_device(client, what, may_request, how)
+               ? may_publish_for_device(client, what, !is_delayed, how)
                : may(client, what, if_late::hold_packet);
   if (answer != auth::decision::later)
     end_packet();

@@ -4,7 +4,6 @@
 #include "actors/clients/connection/client_link.hpp"
 #include "actors/devices/device_hub.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
-#include "base/features/certificates.hpp"
 #include "base/tenant_name.hpp"
 #include "devices/renewal.hpp"
 #include "devices/timeline_events.hpp"
@@ -59,8 +58,7 @@ reportable_certificate(const client_view& client) {
   const auto* shown = client.stream.certificate();
   const auto* secured = client.stream.tls();
   // A certificate that a load balancer has forwarded has no fingerprint.
-  if (shown == nullptr || shown->fingerprint.empty() || secured == nullptr
-      || !has_feature(client.on.shared(), base::features::device_certificates))
+  if (shown == nullptr || shown->fingerprint.empty() || secured == nullptr)
     return std::nullopt;
   return secured->facts();
 }

@@ -10,7 +10,6 @@
 #include "auth/password_hash.hpp"
 #include "auth/tenant_name.hpp"
 #include "auth/verified_cache.hpp"
-#include "base/features/version_9.hpp"
 #include "devices/credentials.hpp"
 #include "devices/login_proof.hpp"
 #include "devices/topics.hpp"
@@ -249,8 +248,6 @@ private:
     if (shown.password || !who.tls || who.tls->common_name != who.client_id)
       return false;
     const bool is_dotted = devices::is_dotted_name(who.client_id);
-    if (is_dotted && !has_feature(node_, base::features::dotted_names))
-      return false;
     auto settings = settings_for_enrollment(who.tls->subject, is_dotted);
     if (!settings || !devices::check_device(who.client_id, *settings))
       return false;

@@ -4,7 +4,6 @@
 #include "actors/shards/shared_state.hpp"
 #include "actors/tenants/topic_mount.hpp"
 #include "auth/tenant_name.hpp"
-#include "base/features/version_9.hpp"
 #include "devices/topics.hpp"
 #include "protocol/codec.hpp"
 #include "protocol/properties.hpp"
@@ -14,15 +13,6 @@
 namespace troupe::actors {
 
 namespace {
-
-/// A node of an older version would not remove the prefix.
-bool translates_response_topics(shared_state& node) {
-  auto& known = node.tenants.translates_response_topics;
-  if (!known.load(std::memory_order_relaxed)
-      && has_feature(node, base::features::response_topics))
-    known.store(true, std::memory_order_relaxed);
-  return known.load(std::memory_order_relaxed);
-}
 
 std::optional<protocol::detail::property>
 find_response_topic(const protocol::message& message) {
@@ -55,16 +45,14 @@ replace_response_topic(const protocol::message& message,
 
 } // namespace
 
-protocol::message_ptr mount_response_topic(shared_state& node,
-                                           std::string_view tenant,
+protocol::message_ptr mount_response_topic(std::string_view tenant,
                                            protocol::message_ptr message) {
   if (tenant.empty())
     return message;
   const auto found = find_response_topic(*message);
   // Answers on these two kinds of topic have no prefix.
   if (!found || found->text.starts_with(reply_topics)
-      || found->text.starts_with(devices::things_prefix)
-      || !translates_response_topics(node))
+      || found->text.starts_with(devices::things_prefix))
     return message;
   const auto topic = auth::tenant_prefix(tenant).append(found->text);
   if (topic.size() > mounted_topic_max) // Nobody could subscribe to it.
@@ -72,24 +60,20 @@ protocol::message_ptr mount_response_topic(shared_state& node,
   return replace_response_topic(*message, *found, topic);
 }
 
-std::string_view unmounted_response_topic(shared_state& node,
-                                          std::string_view tenant,
+std::string_view unmounted_response_topic(std::string_view tenant,
                                           std::string_view topic) {
   const bool has_prefix = !tenant.empty() && topic.size() > tenant.size() + 1
                           && topic.starts_with(tenant)
                           && topic[tenant.size()] == '/';
-  return has_prefix && translates_response_topics(node)
-           ? topic.substr(tenant.size() + 1)
-           : topic;
+  return has_prefix ? topic.substr(tenant.size() + 1) : topic;
 }
 
-protocol::message_ptr unmount_response_topic(shared_state& node,
-                                             std::string_view tenant,
+protocol::message_ptr unmount_response_topic(std::string_view tenant,
                                              const protocol::message& message) {
   const auto found = find_response_topic(message);
   if (!found)
     return {};
-  const auto topic = unmounted_response_topic(node, tenant, found->text);
+  const auto topic = unmounted_response_topic(tenant, found->text);
   if (topic.size() == found->text.size())
     return {};
   return replace_response_topic(message, *found, topic);

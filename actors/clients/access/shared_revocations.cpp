@@ -3,7 +3,6 @@
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/routing/metadata/record_table.hpp"
 #include "actors/shards/reactor.hpp"
-#include "base/features/certificates.hpp"
 #include "net/revocation_scope.hpp"
 
 #include <algorithm>
@@ -87,8 +86,7 @@ void follow_shared_revocations(shared_state& node) {
 base::result<void>
 revocation_publisher::step(shared_state& node,
                            std::shared_ptr<const net::revocation_lists> own) {
-  if (!own || own->empty() || node.cut_off.load()
-      || !has_feature(node, base::features::shared_revocations))
+  if (!own || own->empty() || node.cut_off.load())
     return {};
   auto revisions = node.records.revisions(revocation_records::prefix);
   if (own == published_ && revisions == revisions_)

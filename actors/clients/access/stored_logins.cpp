@@ -5,7 +5,6 @@
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/shards/reactor.hpp"
 #include "actors/shards/shared_state.hpp"
-#include "base/features/logins.hpp"
 #include "base/secrets.hpp"
 
 #include <cassert>
@@ -98,8 +97,7 @@ void stored_logins::add(const auth::login& who) {
     const auto made = login_entry(who, with_client);
     if (!stored_bucket(node_.records, made)
            .needs(static_cast<std::uint32_t>(made))
-        || node_.disk_full.load(std::memory_order_relaxed)
-        || !has_feature(node_, base::features::known_logins))
+        || node_.disk_full.load(std::memory_order_relaxed))
       continue;
     const std::lock_guard lock(mutex_);
     if (unwritten_.size() < unwritten_logins_max)

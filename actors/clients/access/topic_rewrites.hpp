@@ -46,8 +46,8 @@ public:
   /// @returns empty text if no rule has changed the filter.
   base::result<std::string> of_subscription(std::string_view text,
                                             const client& from) const;
-  /// Reverses the rules, for a subscription that was stored before
-  /// `features::sent_filters`. @returns null if no rule yields the filter.
+  /// Reverses the rules, for a subscription that was stored without
+  /// `knows_sent`. @returns null if no rule yields the filter.
   protocol::sent_filters_ptr guess_sent(std::string_view filter,
                                         const client& from) const;
 

@@ -65,10 +65,9 @@ void client_link::encode(const protocol::message& message,
 
 void client_link::encode_for_this_client(const protocol::message& published,
                                          protocol::delivery how) {
-  const auto translated =
-    mount_size_ != 0
-      ? unmount_response_topic(here().shared(), tenant_name(), published)
-      : message_ptr{};
+  const auto translated = mount_size_ != 0
+                            ? unmount_response_topic(tenant_name(), published)
+                            : message_ptr{};
   const auto& message = translated ? *translated : published;
   how.topic_prefix = prefix_of(message.topic());
   if (account_ && account_->membership) {

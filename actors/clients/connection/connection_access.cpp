@@ -92,11 +92,7 @@ void connection::handle(const device_answer_ptr& answer) {
 }
 
 void connection::hook_answered(const hooked_packet& hooked) {
-  if (!stream_.is_open() || !access_.hook_answered(hooked))
-    return;
-  if (login_)
-    follow(login_->hook_answered(hooked));
-  else
+  if (stream_.is_open() && access_.hook_answered(hooked))
     resume_input(access_waits);
 }
 

@@ -4,7 +4,6 @@
 #include "actors/clients/connection/connection_claim.hpp"
 #include "actors/clients/session/session.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
-#include "base/features/listeners.hpp"
 #include "protocol/repair.hpp"
 #include "shard/rules.hpp"
 
@@ -18,17 +17,6 @@ using protocol::packet_type;
 using protocol::reason_code;
 
 namespace {
-
-/// Whether a shard may store the Packet Identifier 0 of this packet, which the
-/// programs of earlier cluster versions take for a damaged record.
-bool needs_newer_shards(const shared_state& shared, const protocol::frame& in,
-                        protocol::deviation_set repaired) {
-  const bool is_of_qos2 =
-    in.type() == packet_type::pubrel
-    || (in.type() == packet_type::publish && (in.flags() & 0x04) != 0);
-  return is_of_qos2 && repaired.contains(protocol::deviation::packet_id_zero)
-         && !has_feature(shared, base::features::lenient_listeners);
-}
 
 /// Automatic subscriptions would overwrite a request that overtook them.
 bool follows_auto_subscriptions(const session& of, packet_type next) noexcept {
@@ -257,16 +245,8 @@ std::optional<std::size_t> connection::consume(protocol::bytes_view in) {
                                                      std::size_t buffered) {
   const bool is_continued = packets_.is_done_in_part();
   protocol::deviation_set repaired;
-  if (is_lenient_) {
+  if (is_lenient_)
     repaired = deviations_.repair(in, version_, is_continued);
-    if (needs_newer_shards(here().shared(), in, repaired)) {
-      dismiss(packet_handler::dismissal::violation(
-        reason_code::protocol_error,
-        "QoS 2 with the Packet Identifier 0 needs cluster version 10: "
-        "finalize the upgrade"));
-      return false;
-    }
-  }
   if (session_ != nullptr && !is_continued)
     if (const auto reason = reason_to_wait(in, buffered)) {
       wait_for(*reason);

@@ -57,8 +57,7 @@ inline std::uint16_t shard_for(const reactor& on, const publication& what) {
     from.writer != nullptr
     && (what.qos != protocol::qos::at_most_once || !at.disk_full);
   // Every replica computes the answers to a request.
-  at.logs_everything =
-    at.logs_everything || from.needs_log || what.is_request || is_fenced;
+  at.logs_everything = from.needs_log || what.is_request || is_fenced;
   protocol::publish_packet packet;
   packet.qos = what.qos;
   packet.dup = what.dup;

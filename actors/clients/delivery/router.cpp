@@ -13,8 +13,6 @@
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/rules/rule_taps.hpp"
 #include "actors/shards/reactor.hpp"
-#include "base/features/copy_bundles.hpp"
-#include "base/features/version_9.hpp"
 #include "protocol/copy_bundle.hpp"
 
 #include <caf/all.hpp>
@@ -253,15 +251,11 @@ void deliver_separately(session& to, const message_ptr& message,
 
 } // namespace
 
-bool router::separates_copies(const client_link& client, bool is_durable) {
+bool separates_copies(const client_link& client) {
   const auto wanted = client.limits().copy_per_subscription;
-  if (wanted == copy_clients::none || is_inside(client.scope())
-      || (wanted == copy_clients::mqtt5
-          && client.version() != protocol::protocol_version::mqtt_5_0))
-    return false;
-  if (is_durable && !has_bundles_)
-    has_bundles_ = has_feature(reactor_.shared(), base::features::copy_bundles);
-  return !is_durable || has_bundles_;
+  return wanted != copy_clients::none && !is_inside(client.scope())
+         && (wanted != copy_clients::mqtt5
+             || client.version() == protocol::protocol_version::mqtt_5_0);
 }
 
 void router::deliver_merged(const message_ptr& message, shard_position position,
@@ -287,7 +281,7 @@ void router::deliver_merged(const message_ptr& message, shard_position position,
             constexpr unsigned either = 8U | keeps_qos0_option;
             auto& merged = overlaps_[k];
             if (merged.separate.empty() && merged.more.empty()
-                && separates_copies(x.who->link(), x.who->is_durable()))
+                && separates_copies(x.who->link()))
               merged.separate.push_back(
                 {x.who, merged.identifier, merged.options});
             if (!merged.separate.empty())
@@ -454,7 +448,7 @@ bool router::pass_on(const message_ptr& message, shard_position position,
       >= std::min(members.size(), protocol::member_search::attempts_max))
     return return_to_shard(message, position, group, search);
   to_member next{message, position, &group, {}, search};
-  if (position && search.found_busy && reactor_.groups().has_queues())
+  if (position && search.found_busy)
     return pass_stored_on(std::move(next), members, from);
   if (has_left)
     address(next, members, nullptr);
@@ -483,7 +477,7 @@ bool router::pass_stored_on(to_member&& what, const group_members& members,
          < std::min(members.size(), protocol::member_search::attempts_max);
        ++what.search.attempts, ++at)
     if (const auto& next = members[at % members.size()];
-        next.load->has_spare_room(true)) {
+        next.load->has_spare_room()) {
       what.member = next;
       send_reserved(std::move(what));
       return true;
@@ -498,10 +492,7 @@ bool router::return_to_shard(const message_ptr& message,
   const bool clustered = reactor_.shared().clustered();
   if (!clustered && !position && !group.is_stored())
     return false;
-  if (!search.found_busy && !reports_refusals_)
-    reports_refusals_ =
-      has_feature(reactor_.shared(), base::features::group_returns);
-  const bool refused = !search.found_busy && reports_refusals_;
+  const bool refused = !search.found_busy;
   const bool is_qos0 =
     !position && message->qos() == protocol::qos::at_most_once;
   if (is_qos0 && !(refused && clustered))

@@ -79,8 +79,6 @@ public:
   void redeliver(const message_ptr& message, shard_position position,
                  shared_group& group, client_ref from,
                  protocol::member_search search = {});
-  /// Whether the client gets a copy for each subscription that matches.
-  bool separates_copies(const client_link& client, bool is_durable);
   /// Sends an event to a client of this node, and ignores any other client.
   void to_client(client_ref who, client_event&& what);
 
@@ -151,8 +149,9 @@ private:
   bool is_collecting_ = false;
   bool is_draining_ = false;
   bool defers_direct_ = false; ///< The inbox has a message of the direct path.
-  bool reports_refusals_ = false; ///< `features::group_returns` was seen
-  bool has_bundles_ = false;      ///< `features::copy_bundles` was seen
 };
+
+/// Whether the client gets a copy for each subscription that matches.
+bool separates_copies(const client_link& client);
 
 } // namespace troupe::actors

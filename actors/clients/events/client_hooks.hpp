@@ -19,34 +19,27 @@ public:
   /// Calls `session::on_publish` with the changes, or with the refusal.
   protocol::reason_code publish(session& publisher,
                                 protocol::publish_packet packet) const;
-  protocol::message_ptr applied_to(const protocol::message& will) const;
 
   device_publication device; ///< as the ACL has decided
   std::string delay;         ///< `$delayed/SECONDS/`, or empty
 };
 
-enum class will_hooking : std::uint8_t {
-  never,
-  at_connect, ///< by `hook_will`, before cluster version 11
-  when_due,   ///< by `due_wills`
+enum class will_hook_need : std::uint8_t {
+  none,
+  when_due, ///< by `due_wills`
   /// A server is away. The client is refused, because its CONNACK might have to
   /// wait for its previous Will.
   impossible,
 };
-will_hooking how_to_hook_will(reactor& on, const client_account& account,
-                              const protocol::message& will,
-                              device_publication device);
+will_hook_need hook_need_of_will(reactor& on, const client_account& account,
+                                 const protocol::message& will,
+                                 device_publication device);
 
-// These two are called only while `reactor::hooks_want` messages. They return
-// null if no server wants this one.
-
+/// Call it only while `reactor::hooks_want` messages.
+/// @returns null if no server wants this one.
 std::shared_ptr<hooked_packet>
 hook_publish(const connection& client, const protocol::publish_packet& packet,
              device_publication device, bool has_followers);
-std::shared_ptr<hooked_packet> hook_will(const connection& client,
-                                         const client_account& account,
-                                         const protocol::message& will,
-                                         device_publication device);
 
 /// Counts and traces a PUBLISH that its session never sees, since a hook
 /// failed.

@@ -36,10 +36,9 @@ bool must_announce(reactor& on, std::string_view client_id) {
   // A single node would have to write more for a client than its disk allows.
   if (!node.clustered() && node.disk_full.load(std::memory_order_relaxed))
     return false;
-  return (on.rules_want(rule_event::client_disconnected)
-          || on.hooks_want(hook_point::client_disconnected)
-          || node.news.may_keep_end(on, client_id))
-         && node.news.is_ordered(node);
+  return on.rules_want(rule_event::client_disconnected)
+         || on.hooks_want(hook_point::client_disconnected)
+         || node.news.may_keep_end(on, client_id);
 }
 
 void add_events_of_lost(reactor& on, std::string_view node,

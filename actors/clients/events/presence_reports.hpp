@@ -21,7 +21,7 @@ void add_events_of_lost(reactor& on, std::string_view node,
 /// Lets the session's shard publish the events, unless they are outdated.
 void publish_ordered(reactor& on, shard::presence_command&& report);
 /// Publishes the events like other messages: for a single node, whose owners
-/// never overlap, and before `features::ordered_presence`.
+/// never overlap, and for a client that does not count as online yet.
 void publish_unordered(reactor& on, shard::presence_command&& report);
 
 } // namespace troupe::actors

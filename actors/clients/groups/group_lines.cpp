@@ -5,7 +5,6 @@
 #include "actors/clients/groups/stall_watch.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/shards/reactor.hpp"
-#include "base/features/groups.hpp"
 
 #include <algorithm>
 #include <bit>
@@ -26,16 +25,6 @@ constexpr std::chrono::seconds unused_line_lifetime{1};
 constexpr std::size_t line_bytes_max = std::size_t{16} << 20;
 
 } // namespace
-
-bool group_lines::has_queues() {
-  if (!has_queues_ && reactor_.now() >= next_version_check_) {
-    next_version_check_ = reactor_.now() + line_review_interval;
-    has_queues_ =
-      !reactor_.shared().clustered()
-      || has_feature(reactor_.shared(), base::features::group_queues);
-  }
-  return has_queues_;
-}
 
 group_lines::takers group_lines::takers_of(const std::string& share_name,
                                            const std::string& filter,
@@ -67,7 +56,6 @@ void group_lines::deliver(const std::string& share_name,
   assert(position);
   to_member what{message, position, nullptr, {}, {}, failures};
   const auto to = takers_of(share_name, filter, terms.member);
-  const bool is_paced = terms.limit != 0;
   auto at =
     lines_.find(std::tie(position.shard, share_name, filter, terms.member));
   const auto open_line = [&]() -> line& {
@@ -76,7 +64,6 @@ void group_lines::deliver(const std::string& share_name,
         lines_.try_emplace({position.shard, share_name, filter, terms.member})
           .first;
     keep(at->second);
-    at->second.is_paced = at->second.is_paced || is_paced;
     at->second.credit.note_arrival(terms);
     return at->second;
   };
@@ -87,28 +74,17 @@ void group_lines::deliver(const std::string& share_name,
   }
   if (is_first && to.members.empty())
     return give_back(share_name, filter, what);
-  if (is_first && try_send(to, what, is_paced, false))
+  if (is_first && try_send(to, what, false))
     return;
   auto& its = open_line();
-  its.backs_up = its.backs_up || !its.is_paced;
   its.bytes += message->memory();
   its.waiting.push_back({std::move(what), reactor_.now()});
   if (its.bytes >= line_bytes_max / reactor_.dials().shards)
     report(at->first, its, to);
 }
 
-bool group_lines::is_backed_up(std::uint16_t shard,
-                               const std::string& share_name,
-                               const std::string& filter) const {
-  constexpr std::uint64_t any_member = 0;
-  const auto at = lines_.find(std::tie(shard, share_name, filter, any_member));
-  return at != lines_.end() && at->second.backs_up;
-}
-
-bool group_lines::try_send(const takers& to, to_member& what, bool is_paced,
-                           bool is_owed) {
+bool group_lines::try_send(const takers& to, to_member& what, bool is_owed) {
   assert(to.group != nullptr && !to.members.empty());
-  auto& node = reactor_.shared();
   auto candidates = to.members;
   std::size_t first = 0;
   if (candidates.size() > 1) {
@@ -118,13 +94,9 @@ bool group_lines::try_send(const takers& to, to_member& what, bool is_paced,
   }
   const auto* chosen =
     find_member(candidates, first, [&](const member_load& x) {
-      return x.has_room_for_stored(is_paced)
-             || (is_owed && x.has_spare_room(is_paced));
+      return x.has_room_for_stored() || (is_owed && x.has_spare_room());
     });
-  // An older shard would give all its leases to a node that returns none.
-  if (chosen == nullptr
-      && (is_paced || !lines_.empty()
-          || has_feature(node, base::features::group_windows))) {
+  if (chosen == nullptr) {
     for (const auto& member : candidates) {
       member.load->add_waiter(reactor_.index());
       wake(member.load->take_due_waiters());
@@ -134,8 +106,8 @@ bool group_lines::try_send(const takers& to, to_member& what, bool is_paced,
     return false;
   }
   what.group = to.group;
-  what.member = chosen != nullptr ? *chosen : candidates[first];
-  what.has_room = chosen != nullptr;
+  what.member = *chosen;
+  what.has_room = true;
   reactor_.router().send_stored(std::move(what));
   return true;
 }
@@ -185,7 +157,6 @@ void group_lines::report_stall(std::uint16_t shard,
   auto& [name, its] =
     *lines_.try_emplace({shard, share_name, filter, std::uint64_t{0}}).first;
   keep(its);
-  its.is_paced = true;
   if (auto command = its.credit.stall(is_overdue, next_number()))
     send(name, std::move(*command));
 }
@@ -205,21 +176,13 @@ void group_lines::send(const line_name& name,
 }
 
 void group_lines::report(const line_name& name, line& its, const takers& to) {
-  const auto& [number, share_name, filter, member] = name;
-  if (its.backs_up && (its.waiting.empty() || its.is_paced)) {
-    its.backs_up = false;
-    reactor_.outboxes().for_shard(number).resumed_groups.push_back(
-      {share_name, filter});
-  }
-  if (!its.is_paced)
-    return;
   const auto now = reactor_.now();
   line_credit::facts facts{
     .waiting = its.waiting.size(),
     .first_came = its.waiting.empty() ? now : its.waiting.front().came,
     .is_large = its.bytes >= line_bytes_max / reactor_.dials().shards,
     .has_idle = to.members.empty(),
-    .is_hashed = member != 0,
+    .is_hashed = std::get<3>(name) != 0,
     .is_stalled = !to.members.empty() && to.have_all_stalled()};
   for (const auto& x : to.members) {
     facts.has_idle = facts.has_idle || x.load->has_empty_queue();
@@ -234,12 +197,9 @@ void group_lines::report(const line_name& name, line& its, const takers& to) {
 
 void group_lines::review() {
   const auto now = reactor_.now();
-  // The lines from before an upgrade can be recalled too.
-  const bool paces_all = has_queues();
   for (auto at = lines_.begin(); at != lines_.end();) {
     const auto& [number, share_name, filter, member] = at->first;
     auto& its = at->second;
-    its.is_paced = its.is_paced || paces_all;
     report(at->first, its, takers_of(share_name, filter, member));
     const bool is_unused = its.waiting.empty() && !its.credit.is_owing()
                            && now >= its.used_at + unused_line_lifetime;
@@ -277,7 +237,7 @@ std::size_t group_lines::serve(const line_name& name, line& its,
   for (; sent < line_quantum && !its.waiting.empty(); ++sent) {
     auto& next = its.waiting.front().what;
     const auto bytes = next.message->memory();
-    if (!try_send(to, next, its.is_paced, sent < owed))
+    if (!try_send(to, next, sent < owed))
       break;
     its.waiting.pop_front();
     its.bytes -= bytes;

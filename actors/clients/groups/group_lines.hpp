@@ -18,9 +18,7 @@ class reactor;
 /// Gives the stored messages of this reactor's shards to members, in order.
 /// When a message finds no room, it begins a line for its shard, group and
 /// taker, and later messages join that line. `line_credit` keeps the line
-/// short. Before cluster version 11, the feed's consumer adds nothing while the
-/// line `is_backed_up`, and is told when it has ended
-/// (`command_batch::resumed_groups`). Belongs to its reactor's thread.
+/// short. Belongs to its reactor's thread.
 class group_lines {
 public:
   using time_point = line_credit::time_point;
@@ -40,12 +38,8 @@ public:
   /// on this node goes on, the shard leases it no more, and may recall them.
   void report_stall(std::uint16_t shard, const std::string& share_name,
                     const std::string& filter, bool is_overdue);
-  bool is_backed_up(std::uint16_t shard, const std::string& share_name,
-                    const std::string& filter) const;
   /// Has these reactors try their lines again.
   void wake(reactor_set reactors);
-  /// Whether this is a single node, or has `features::group_queues`.
-  bool has_queues();
 
   time_point next_review() const noexcept { return next_review_; }
   /// Tells the shards about lines that wait, and forgets those that are unused.
@@ -64,8 +58,6 @@ private:
     std::size_t bytes = 0;
     line_credit credit;
     time_point used_at{};
-    bool is_paced = false; ///< by `credit`, and not by `is_backed_up`
-    bool backs_up = false; ///< The shard waits for `resumed_groups`.
   };
   /// The members that may get a line's messages. Valid within an iteration.
   struct takers {
@@ -81,7 +73,7 @@ private:
                    std::uint64_t member) const;
   /// @param is_owed  see `member_load::has_spare_room`.
   /// @returns false if the message has to wait; this reactor is then woken.
-  bool try_send(const takers& to, to_member& what, bool is_paced, bool is_owed);
+  bool try_send(const takers& to, to_member& what, bool is_owed);
   void give_back(const std::string& share_name, const std::string& filter,
                  const to_member& what);
   void give_back(const line_name& name, line& all);
@@ -98,11 +90,9 @@ private:
   std::map<line_name, line, std::less<>> lines_;
   line_name last_served_;
   time_point next_review_ = shard::never;
-  time_point next_version_check_{};
   std::size_t owed_ = 0;          ///< messages, since the last `wake`
   std::uint32_t last_number_ = 0; ///< see `line_credit::decide`
   bool is_scheduled_ = false;
-  bool has_queues_ = false;
 };
 
 } // namespace troupe::actors

@@ -103,9 +103,8 @@ public:
     return count_.is_below(160) && bytes_.is_below(16);
   }
   /// A new message does not pass those that wait on other reactors.
-  bool has_room_for_stored(bool is_paced) const noexcept {
-    return waiters_ == 0 && is_below(8) && (!is_paced || has_half_windows(3))
-           && !is_stalled();
+  bool has_room_for_stored() const noexcept {
+    return waiters_ == 0 && is_below(8) && has_half_windows(3) && !is_stalled();
   }
   bool has_empty_queue() const noexcept {
     return (queued() == 0 || (seeks_witness_ && is_below(8))) && !is_stalled();
@@ -126,8 +125,8 @@ public:
     return now < prompt_at_.load() + std::chrono::seconds{2};
   }
   /// For a reactor that was woken, but found the room taken by a quicker one.
-  bool has_spare_room(bool is_paced) const noexcept {
-    return is_below(12) && (!is_paced || has_half_windows(4)) && !is_stalled();
+  bool has_spare_room() const noexcept {
+    return is_below(12) && has_half_windows(4) && !is_stalled();
   }
   void reserve(std::size_t bytes) noexcept {
     ++count_.reserved;

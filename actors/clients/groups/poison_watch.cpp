@@ -5,9 +5,9 @@
 #include "actors/clients/groups/member_choice.hpp"
 #include "actors/clients/session/session.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
-#include "base/features/groups.hpp"
 #include "protocol/hash.hpp"
 #include "protocol/safe_text.hpp"
+#include "shard/rules.hpp"
 
 namespace troupe::actors {
 
@@ -38,8 +38,7 @@ const shared_group* receiving_group(const protocol::outbound& x) {
 /// Which messages may pass `x`. A bad line fails like a poison message, so a
 /// client's own message is passed only if it has a known cause of failures.
 std::optional<witness_scope> witness_scope_of(const session& to,
-                                              const protocol::outbound& x,
-                                              bool may_reorder) {
+                                              const protocol::outbound& x) {
   const auto& message = *x.message;
   witness_scope scope{.group = receiving_group(x),
                       .hashes_publishers =
@@ -47,9 +46,9 @@ std::optional<witness_scope> witness_scope_of(const session& to,
                         == shard::share_choice::publisher,
                       .gets_properties =
                         to.link().version()
-                        == protocol::protocol_version::mqtt_5_0,
-                      .may_reorder = may_reorder};
-  if (may_reorder || has_odd_text(message, scope.gets_properties))
+                        == protocol::protocol_version::mqtt_5_0};
+  if (has_odd_text(message, scope.gets_properties)
+      || !shard::holds(shard::rule::witnesses_keep_order))
     return scope;
   // A session's record does not keep the group of a message.
   scope.needs_group =
@@ -208,7 +207,7 @@ poison_watch::withhold(const session& to, const protocol::outbound& x,
   if (state.now != phase::waiting && state.suspect == id)
     return state;
   const auto now = reactor_.now();
-  const auto scope = witness_scope_of(to, x, table_.may_reorder());
+  const auto scope = witness_scope_of(to, x);
   // Only a verdict needs a connection that has outlived the earlier ones.
   const auto begins_at =
     scope ? to.link().connected_at() + ruling.min_age : now;
@@ -337,8 +336,7 @@ void poison_watch::note_end(const session& of, const ending& why,
   const bool is_silence = why.word == "keepalive_timeout"
                           || why.word == "send_timeout"
                           || why.word == "takenover" || why.word == "discarded";
-  if ((!is_hang_up && !is_silence) || is_inside(of.link().scope())
-      || !has_feature(reactor_.shared(), base::features::poison_messages))
+  if ((!is_hang_up && !is_silence) || is_inside(of.link().scope()))
     return;
   const suspect_table::loss end{reactor_.now(), reactor_.now() - connected_at,
                                 is_hang_up};

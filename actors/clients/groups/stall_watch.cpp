@@ -102,8 +102,7 @@ void stall_watch::look_at(watched& member, session& its,
   const auto& rules = its.rules();
   auto& load = its.filters().load();
   const bool may_move =
-    !keeps_member(reactor_.mqtt().shared_subscription_strategy)
-    && reactor_.groups().has_queues();
+    !keeps_member(reactor_.mqtt().shared_subscription_strategy);
   const auto found =
     load.judge(may_move && rules.unacknowledged() >= rules.send_quota(),
                may_move && !its.link().writable(), elapsed);

@@ -75,9 +75,6 @@ public:
 
   /// A disabled table forgets its suspects, and begins no trials.
   void set_enabled(bool enabled);
-  /// Applies `durable.reorder_for_poison`.
-  void set_reordering(bool allowed) noexcept { may_reorder_ = allowed; }
-  bool may_reorder() const noexcept { return may_reorder_; }
 
   // These two take no lock. If one is false, `find` returns nothing.
   bool is_active() const noexcept {
@@ -147,7 +144,6 @@ private:
 
   alignas(64) std::atomic<int> active_{0};
   std::array<std::atomic<int>, 1'024> by_topic_{};
-  std::atomic<bool> may_reorder_{false};
   failing_receivers failing_;
   std::mutex mutex_; ///< guards the rest
   bool is_enabled_ = false;

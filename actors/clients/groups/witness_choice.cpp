@@ -2,6 +2,7 @@
 
 #include "actors/clients/groups/suspect_table.hpp"
 #include "protocol/copy_bundle.hpp"
+#include "shard/rules.hpp"
 
 #include <algorithm>
 #include <unordered_set>
@@ -18,13 +19,9 @@ constexpr std::size_t witness_search_max = 10'000;
 struct witness_search {
   const witness_scope& scope;
   const protocol::topic_keys& keys;
-  std::vector<witness> of_other_topics{};
-  std::vector<witness> of_other_publishers{};
+  std::vector<witness> found{};
   std::unordered_set<std::uint64_t> topics{};
-  std::unordered_set<std::uint64_t> origins{};
   std::unordered_set<std::uint64_t> publishers{};
-  /// Whoever publishes, a retained message must not arrive after a newer one.
-  std::unordered_set<std::uint64_t> retained_topics{};
   bool has_plain_own = false; ///< a message that must keep its place
 
   void add(witness next, bool can_be_sent) {
@@ -33,28 +30,23 @@ struct witness_search {
     next.origin = topic ^ (x.message->publisher() * 0x9E37'79B9'7F4A'7C15);
     const bool is_suspect = topics.empty();
     const bool is_first_of_topic = topics.insert(topic).second;
-    const bool is_first_of_origin = origins.insert(next.origin).second;
     const bool is_first_of_publisher =
       publishers.insert(x.message->publisher()).second;
     const bool may_pass = x.group == nullptr
                             ? !has_plain_own
                             : is_first_of_publisher || !scope.hashes_publishers;
-    const bool keeps_order =
-      scope.may_reorder ? is_first_of_origin && !retained_topics.contains(topic)
-                        : is_first_of_topic && may_pass;
     has_plain_own =
       has_plain_own
       || (x.group == nullptr && x.qos != protocol::qos::at_most_once
           && !has_odd_text(*x.message, scope.gets_properties));
-    if (x.message->retain())
-      retained_topics.insert(topic);
-    auto& list = is_first_of_topic ? of_other_topics : of_other_publishers;
-    if (!is_suspect && keeps_order && can_be_sent
-        && x.qos != protocol::qos::at_most_once && !protocol::is_bundle(x)
+    if (!is_suspect && is_first_of_topic
+        && (may_pass || !shard::holds(shard::rule::witnesses_keep_order))
+        && can_be_sent && x.qos != protocol::qos::at_most_once
+        && !protocol::is_bundle(x)
         && (scope.group == nullptr || x.group == scope.group)
         && (!scope.needs_group || x.group != nullptr)
-        && list.size() < witnesses_max)
-      list.push_back(next);
+        && found.size() < witnesses_max)
+      found.push_back(next);
   }
 };
 
@@ -82,9 +74,7 @@ std::optional<witness> choose_witness(protocol::client_session& delivery,
         && x.qos == protocol::qos::at_most_once)
       next.follows_stored_qos0 = true;
   });
-  const auto& found = search.of_other_topics.empty()
-                        ? search.of_other_publishers
-                        : search.of_other_topics;
+  const auto& found = search.found;
   if (found.empty())
     return std::nullopt;
   const auto last_failure = [failed](const witness& x) {

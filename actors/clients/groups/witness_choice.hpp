@@ -31,14 +31,12 @@ struct witness_scope {
   bool needs_group = false;       ///< The session's own messages are excluded.
   bool hashes_publishers = false; ///< Groups keep each publisher's order.
   bool gets_properties = true;    ///< The client uses MQTT 5.0.
-  bool may_reorder = false;       ///< `durable.reorder_for_poison`
 };
 
 /// Chooses the oldest unsent message that passes no message of its topic key,
 /// or of its group's hash key. A session's own message passes only those of its
-/// own that have odd text. With `may_reorder`, it has to keep only the order of
-/// each publisher on each topic key. The suspect is the first message that
-/// `delivery` would send.
+/// own that have odd text. The suspect is the first message that `delivery`
+/// would send.
 /// @param failed  the origins of witnesses that the receiver has not taken,
 ///                oldest first. They come last, because they may be poison too.
 std::optional<witness> choose_witness(protocol::client_session& delivery,

@@ -496,8 +496,7 @@ login::step login::will_is_invalid(bool refuses, std::string_view why,
   return claim_session(at);
 }
 
-shard::claim_command login::command(shard::client_ref who,
-                                    bool names_account) const {
+shard::claim_command login::command(shard::client_ref who) const {
   shard::claim_command made;
   made.client_id = said_.client_id;
   made.who = who;
@@ -512,9 +511,8 @@ shard::claim_command login::command(shard::client_ref who,
   if (name.empty() && account_->mount.empty())
     made.user = nobody;
   else
-    made.user = std::make_shared<const shard::session_user>(
-      shard::session_user{name, account_->mount.prefix(), account_->tenant,
-                          names_account ? account_key_ : 0});
+    made.user = std::make_shared<const shard::session_user>(shard::session_user{
+      name, account_->mount.prefix(), account_->tenant, account_key_});
   return made;
 }
 

@@ -268,11 +268,7 @@ public:
     arrival_ = when;
   }
   /// @param who  the connection that is answered.
-  /// @param names_account  whether the shards know `session_user::account`.
-  shard::claim_command command(shard::client_ref who,
-                               bool names_account = false) const;
-  /// Whether there is a value for `session_user::account`.
-  bool has_account_key() const noexcept { return account_key_ != 0; }
+  shard::claim_command command(shard::client_ref who) const;
   /// Borrows from this and from `rules`.
   protocol::connack_packet connack(bool session_present,
                                    const mqtt_options& rules) const;

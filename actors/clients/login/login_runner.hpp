@@ -12,11 +12,10 @@
 namespace troupe::actors {
 
 class connection;
-class hooked_packet;
 class session;
 
 /// Owns a `login` and does what that decides: it asks the authenticators, the
-/// device registry, the ACL, hooks and the session's shard, and sends AUTH and
+/// device registry, the ACL and the session's shard, and sends AUTH and
 /// CONNACK. It neither reads nor closes the socket, but returns its `progress`
 /// to the connection. For the reactor's thread.
 class login_runner {
@@ -53,7 +52,6 @@ public:
   /// An ACL source or the device registry has answered about the Will, or about
   /// a subscription of the resumed session.
   progress access_answered();
-  progress hook_answered(const hooked_packet& hooked);
   progress handle(const claim_granted_ptr& grant);
   progress handle(const claim_late& x);
   progress handle(const claim_refused& x);
@@ -95,9 +93,9 @@ private:
   progress verified(const login::inquiry& asked, auth::chain_answer answer);
   progress registry_answered(const login::registry_inquiry& asked,
                              const auth::authentication_answer& said);
-  /// Goes on with a Will that the ACL and the hooks have decided about.
+  /// Goes on with a Will that the ACL has decided about.
   progress settle_will(auth::decision answer, device_publication device,
-                       bool is_hooked_when_due = false);
+                       bool is_hooked_when_due);
   /// @param fresh_until  as `claim_command::fresh_until`, by this node's clock.
   void claim_session(shard::time_point fresh_until, bool is_repeated = false);
   /// Checks the subscriptions of `login::resuming`, one after the other.

@@ -10,7 +10,6 @@
 #include "actors/operations/idle_reaper.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/routing/origins.hpp"
-#include "base/features/version_9.hpp"
 
 #include <algorithm>
 #include <exception>
@@ -36,10 +35,7 @@ login_runner::progress login_runner::carry_out(const login::claim&) {
 
 void login_runner::claim_session(shard::time_point fresh_until,
                                  bool is_repeated) {
-  auto command = login_.command(
-    client_.self(),
-    login_.has_account_key()
-      && has_feature(here().shared(), base::features::moved_accounts));
+  auto command = login_.command(client_.self());
   command.fresh_until = fresh_until;
   command.is_repeated = is_repeated;
   command.announces = announces_ = must_announce(here(), command.client_id);

@@ -31,25 +31,8 @@ protocol::message_ptr will_as_request(const protocol::message& will,
   return protocol::message::make(made);
 }
 
-/// A changed Will records what the ACL has allowed, for the check when it is
-/// due.
-protocol::message_ptr will_after_hooks(const connection& client,
-                                       const client_account& account,
-                                       const protocol::message& will,
-                                       const hooked_packet& hooked) {
-  auto changed = hooked.applied_to(will);
-  if (changed->topic() == will.topic() && changed->qos() == will.qos())
-    return changed;
-  const auto device_tenant = hooked.device.is_unmounted
-                               ? std::string_view{account.tenant}
-                               : std::string_view{};
-  return protocol::with_requested_will(
-    *with_origin(client.here(), *changed, client, device_tenant),
-    {will.topic().substr(hooked.delay.size()), will.qos()});
-}
-
 /// Gives an allowed Will the topic of a rewrite rule. It records the old one,
-/// as after hooks.
+/// for the check when the Will is due.
 base::result<void> rewrite_will(const connection& client,
                                 const client_account& account,
                                 const auth::request& allowed,
@@ -144,35 +127,15 @@ login_runner::progress login_runner::carry_out(const login::will_question& x) {
       access_.forget_will();
       return carry_out(login_.will_is_invalid(false, {}, surroundings()));
     }
-  const auto hooking =
+  const auto need =
     answer == auth::decision::allow
-      ? how_to_hook_will(here(), login_.account(), *will, device)
-      : will_hooking::never;
-  if (hooking == will_hooking::impossible)
+      ? hook_need_of_will(here(), login_.account(), *will, device)
+      : will_hook_need::none;
+  if (need == will_hook_need::impossible)
     return refuse({reason_code::server_unavailable,
                    "a hook server that has to see the Will is away",
                    std::string{hook_failure_text}});
-  if (hooking == will_hooking::at_connect
-      && access_.hold_for(here(),
-                          hook_will(client_, login_.account(), *will, device)))
-    return awaits_answer{};
-  return settle_will(answer, device, hooking == will_hooking::when_due);
-}
-
-login_runner::progress
-login_runner::hook_answered(const hooked_packet& hooked) {
-  access_.end_packet();
-  if (hooked.has_failed())
-    return refuse({reason_code::server_unavailable, hooked.cause(),
-                   std::string{hook_failure_text}});
-  if (hooked.result() == hooked_message::outcome::refused) {
-    access_.forget_will();
-    return carry_out(
-      login_.will_is_invalid(false, hooked.cause(), surroundings()));
-  }
-  auto& will = login_.said().will->message;
-  will = will_after_hooks(client_, login_.account(), *will, hooked);
-  return settle_will(auth::decision::allow, hooked.device);
+  return settle_will(answer, device, need == will_hook_need::when_due);
 }
 
 login_runner::progress login_runner::settle_will(auth::decision answer,
@@ -190,7 +153,7 @@ login_runner::progress login_runner::settle_will(auth::decision answer,
                                refusal->text, surroundings()));
     }
   const auto& tenant = login_.account().tenant;
-  will = mount_response_topic(here().shared(), tenant, will);
+  will = mount_response_topic(tenant, will);
   if (device.is_request)
     will = will_as_request(*with_origin(here(), *will, client_, tenant),
                            device.has_rule);

@@ -125,13 +125,25 @@ bool is_same_copy(const protocol::outbound& a,
          && a.subscription_identifier == b.subscription_identifier;
 }
 
+void write_in_flight(protocol::client_session& delivery,
+                     shard::checkpoint_command& to) {
+  delivery.for_each_in_flight([&](flight_entry& x) {
+    if (!is_own(x.what))
+      return;
+    to.open.push_back(x.packet_identifier);
+    if (!x.is_recorded)
+      to.kept.emplace_back(shard::copy_of(x.what), x.packet_identifier,
+                           x.now == flight_entry::state::released);
+    x.is_recorded = true;
+  });
+}
+
 } // namespace
 
 std::vector<flight_entry> checkpoint_writer::restore(
   const shard::session_record& from,
   const std::function<void(protocol::outbound&&)>& queue) {
   has_content_ = !from.kept.empty() || !from.retained.empty();
-  is_exact_ = !from.retained.empty();
   std::vector<in_flight> sent;
   for (const auto& x : from.kept) {
     auto copy = shard::copy_of(x.what);
@@ -147,20 +159,6 @@ std::vector<flight_entry> checkpoint_writer::restore(
     }
   }
   return sent;
-}
-
-void checkpoint_writer::write_in_flight(protocol::client_session& delivery,
-                                        shard::checkpoint_command& to) const {
-  delivery.for_each_in_flight([&](in_flight& x) {
-    if (!is_own(x.what))
-      return;
-    if (is_exact_)
-      to.open.push_back(x.packet_identifier);
-    if (!is_exact_ || !x.is_recorded)
-      to.kept.emplace_back(shard::copy_of(x.what), x.packet_identifier,
-                           x.now == in_flight::state::released);
-    x.is_recorded = true;
-  });
 }
 
 void checkpoint_writer::write_unsent(const session_parts& session,
@@ -180,7 +178,7 @@ void checkpoint_writer::write_unsent(const session_parts& session,
              from, unsent_.end(), now.begin(),
              [](const auto& a, const auto* b) { return is_same_copy(a, *b); });
   };
-  auto first = is_exact_ ? unsent_.begin() : unsent_.end();
+  auto first = unsent_.begin();
   while (!still_waits(first))
     ++first;
   unsent_.erase(unsent_.begin(), first);
@@ -201,8 +199,7 @@ checkpoint_writer::write(const session_parts& session, bool needs_record) {
   shard::checkpoint_command command;
   write_in_flight(delivery, command);
   write_unsent(session, command);
-  if (is_exact_)
-    command.retained = session.retained.cursors();
+  command.retained = session.retained.cursors();
   const bool had_content = std::exchange(
     has_content_, !command.kept.empty() || !command.open.empty()
                     || !unsent_.empty() || !command.retained.empty());
@@ -237,8 +234,7 @@ checkpoint_writer::release(const session_parts& session,
   auto& record = *result.record;
   record.cursors = session.backlog.release_cursors(delivery, {});
   record.next_packet_identifier = delivery.next_packet_identifier();
-  if (is_exact_)
-    record.retained = session.retained.cursors();
+  record.retained = session.retained.cursors();
   const auto keep = [&](protocol::outbound& x, std::uint16_t identifier,
                         bool is_released) {
     if (x.position)

@@ -43,9 +43,6 @@ public:
   restore(const shard::session_record& from,
           const std::function<void(protocol::outbound&&)>& queue);
 
-  /// Whether `features::exact_checkpoints` may be used.
-  bool is_exact() const noexcept { return is_exact_; }
-  void become_exact() noexcept { is_exact_ = true; }
   /// The record may have a message or a read that it must not repeat behind a
   /// later QoS 2 message.
   void note_change() noexcept { has_changed_ = true; }
@@ -72,8 +69,6 @@ public:
                    std::span<in_flight> unrestored) const;
 
 private:
-  void write_in_flight(protocol::client_session& delivery,
-                       shard::checkpoint_command& to) const;
   void write_unsent(const session_parts& session,
                     shard::checkpoint_command& to);
 
@@ -81,7 +76,6 @@ private:
   bool has_content_ = false; ///< The record may have messages or reads.
   bool has_changed_ = false;
   bool uses_record_ = false;
-  bool is_exact_ = false;
 };
 
 } // namespace troupe::actors

@@ -101,8 +101,7 @@ message_ptr message_of(const client_link& client,
   }
   auto message = protocol::message::make(made);
   if (client.mount_size() != 0)
-    message = mount_response_topic(on.shared(), client.tenant_name(),
-                                   std::move(message));
+    message = mount_response_topic(client.tenant_name(), std::move(message));
   return message;
 }
 
@@ -314,17 +313,10 @@ reason_code client_publisher::refuse(session& owner, const publish_packet& in,
   auto& numbers = owner.here().numbers();
   client_events::publish_refused(owner.link(), in, reason);
   count(numbers.publish_error);
-  // Older versions have no way to say no: the message is acknowledged and not
+  // MQTT 3 has no way to say no: the message is acknowledged and not
   // delivered (MQTT 3.1.1 [MQTT-3.3.5-2]).
   const auto told =
     can_be_refused(owner.link(), in) ? reason : reason_code::success;
-  // A shard that has accepted the first attempt must learn of the exchange's
-  // end, or it would drop a later message with this identifier as a duplicate.
-  if (in.qos == qos::exactly_once && in.dup && inbound_->needs_probes()) {
-    carry_out(owner,
-              inbound_->probe(in.packet_identifier, in.digest, told, closes));
-    return reason_code::success;
-  }
   count(numbers.accepted_refused);
   acknowledge(owner, in, told);
   return closes ? reason : reason_code::success;

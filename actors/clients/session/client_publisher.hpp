@@ -124,9 +124,6 @@ private:
                                 const protocol::publish_packet& in,
                                 const protocol::publish_answer& checked,
                                 bool has_rule);
-  /// @returns 0 while the shards cannot store a digest.
-  protocol::publish_digest stored_digest(reactor& on,
-                                         protocol::publish_digest digest);
   /// Makes the client the one that waits for `command`.
   void await(session& owner, const protocol::publish_packet& in,
              shard::publish_command& command, bool once, std::uint16_t shard);
@@ -147,16 +144,15 @@ private:
   /// Sends the fences that `shard` needs before the command.
   void send_fences(session& owner, shard::publish_command& before,
                    std::uint16_t shard);
-  void ask_topic_shard(session& owner, const inbound_step& step);
+  void send_survey(session& owner, std::uint16_t shard);
   void carry_out(session& owner, const inbound_steps& steps);
 
   std::unique_ptr<inbound_messages> inbound_;
   inbound_limits limits_;
   std::uint32_t answers_ = 0; ///< of shards, about QoS 1 and 2 messages
   bool is_resumed_;
-  bool is_in_doubt_; ///< see `inbound_messages::recovery`; without `inbound_`
+  bool is_in_doubt_; ///< `options::needs_survey` while there is no `inbound_`
   bool has_deferred_ = false;
-  bool stores_digests_ = false; ///< saves the lock of `has_feature`
 };
 
 } // namespace troupe::actors

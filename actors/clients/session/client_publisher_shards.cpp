@@ -7,7 +7,6 @@
 #include "actors/clients/session/session.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/routing/publish_token.hpp"
-#include "base/features/qos2.hpp"
 #include "protocol/codec.hpp"
 #include "protocol/publish_digest.hpp"
 #include "shard/inbound_probe.hpp"
@@ -23,15 +22,6 @@ using protocol::qos;
 using protocol::reason_code;
 
 namespace {
-
-inbound_messages::recovery available_recovery(const shared_state& node) {
-  using recovery = inbound_messages::recovery;
-  if (has_feature(node, base::features::inbound_surveys))
-    return recovery::survey;
-  return has_feature(node, base::features::inbound_probes)
-           ? recovery::probes
-           : recovery::unavailable;
-}
 
 /// The digest that `packet_handler` will give the PUBLISH; 0 if it is invalid.
 protocol::publish_digest digest_of_frame(client_link& client,
@@ -67,9 +57,7 @@ inbound_messages& client_publisher::inbound(session& owner) {
   if (!inbound_)
     inbound_ = std::make_unique<inbound_messages>(inbound_messages::options{
       limits_, static_cast<std::uint16_t>(owner.here().dials().shards),
-      owner.is_durable(), is_resumed_,
-      is_in_doubt_ ? available_recovery(owner.here().shared())
-                   : inbound_messages::recovery::not_needed});
+      owner.is_durable(), is_resumed_, is_in_doubt_});
   return *inbound_;
 }
 
@@ -87,18 +75,13 @@ void client_publisher::follow(session& owner, std::vector<client_ref> former) {
 }
 
 void client_publisher::close(session& owner, shard::session_record* to) {
-  auto& on = owner.here();
-  if (inbound_)
-    count(on.numbers().accepted_refused, std::uint64_t{inbound_->probes()});
   if (to == nullptr)
     return;
-  to->knows_all_inbound =
-    (inbound_ ? inbound_->knows_all() : !is_in_doubt_)
-    && has_feature(on.shared(), base::features::inbound_surveys);
+  to->knows_all_inbound = inbound_ ? inbound_->knows_all() : !is_in_doubt_;
   // No fence stops a message of the successor's own node. So it must be in its
   // shard's mailbox before the release lets the successor send a survey.
   if (inbound_ && inbound_->has_proposals())
-    on.outboxes().send();
+    owner.here().outboxes().send();
 }
 
 void client_publisher::shrink() noexcept {
@@ -135,14 +118,6 @@ bool client_publisher::waits_for_identifier(session& owner,
   return true;
 }
 
-protocol::publish_digest
-client_publisher::stored_digest(reactor& on, protocol::publish_digest digest) {
-  stores_digests_ =
-    stores_digests_
-    || has_feature(on.shared(), base::features::inbound_digests);
-  return stores_digests_ ? digest : 0;
-}
-
 void client_publisher::on_pubrel(session& owner, std::uint16_t id) {
   count(owner.here().numbers().pubrel_received);
   carry_out(owner, inbound(owner).on_pubrel(id));
@@ -170,7 +145,7 @@ void client_publisher::await(session& owner, const protocol::publish_packet& in,
     publish_token{in.packet_identifier, in.qos, shard, command.logged}.pack();
   if (once)
     command.inbound = {owner.client_id(), owner.incarnation(),
-                       in.packet_identifier, stored_digest(on, in.digest)};
+                       in.packet_identifier, in.digest};
   send_fences(owner, command, shard);
 }
 
@@ -183,22 +158,17 @@ void client_publisher::send_fences(session& owner,
   before.logged = before.logged || fences.needs_log;
 }
 
-void client_publisher::ask_topic_shard(session& owner,
-                                       const inbound_step& step) {
-  const auto id = step.packet_identifier;
+void client_publisher::send_survey(session& owner, std::uint16_t shard) {
   shard::publish_command command;
   command.message =
-    protocol::message::make({.topic = step.what == inbound_step::kind::survey
-                                        ? shard::inbound_survey_topic
-                                        : shard::inbound_probe_topic,
+    protocol::message::make({.topic = shard::inbound_survey_topic,
                              .qos = qos::exactly_once,
                              .received_at = owner.here().message_now()});
   command.publisher = owner.self();
-  command.token =
-    publish_token{id, qos::exactly_once, step.shard, true, true}.pack();
-  command.inbound = {owner.client_id(), owner.incarnation(), id};
-  send_fences(owner, command, step.shard);
-  owner.here().outboxes().to_shard(step.shard, std::move(command));
+  command.token = publish_token{0, qos::exactly_once, shard, true}.pack();
+  command.inbound = {owner.client_id(), owner.incarnation(), 0};
+  send_fences(owner, command, shard);
+  owner.here().outboxes().to_shard(shard, std::move(command));
 }
 
 void client_publisher::carry_out(session& owner, const inbound_steps& steps) {
@@ -225,20 +195,10 @@ void client_publisher::carry_out(session& owner, const inbound_steps& steps) {
         on.shard_of(owner.client_id()),
         shard::inbound_command{owner.client_id(), owner.epoch(), id, step.shard,
                                step.what == kind::note, owner.self(),
-                               stored_digest(on, step.digest)});
+                               step.digest});
       break;
     case kind::survey:
-    case kind::probe:
-      ask_topic_shard(owner, step);
-      break;
-    case kind::refused:
-      count(on.numbers().accepted_refused);
-      count(on.numbers().acked_committed);
-      break;
-    case kind::disconnect:
-      on.clients().send(owner.self(),
-                        kick{reason_code::payload_format_invalid, false,
-                             "a message has failed a schema validation"});
+      send_survey(owner, step.shard);
       break;
     case kind::resume:
       client.publications_committed();
@@ -281,19 +241,10 @@ void client_publisher::handle(session& owner, const publish_acked& in) {
   auto& messages = inbound(owner);
   const auto token = publish_token::unpack(in.token);
   const auto id = token.packet_identifier;
-  const bool is_miss = in.reason == reason_code::packet_identifier_not_found;
   if (token.level != qos::at_most_once) {
     ++answers_;
-    if (!is_miss)
-      count(token.logged || in.is_stored ? on.numbers().acked_committed
-                                         : on.numbers().acked_direct);
-  }
-  if (token.is_probe) {
-    // Any other answer was lost in a gap of the feed, which ends the
-    // connection.
-    if (is_miss || in.reason == reason_code::success)
-      carry_out(owner, messages.on_probed(id, token.shard, !is_miss));
-    return;
+    count(token.logged || in.is_stored ? on.numbers().acked_committed
+                                       : on.numbers().acked_direct);
   }
   const bool is_qos1 = token.level == qos::at_least_once;
   if (const auto arrival = messages.pending().remove(token.shard, is_qos1))

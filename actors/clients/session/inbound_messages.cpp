@@ -119,7 +119,7 @@ inbound_messages::arrival inbound_messages::classify(std::uint16_t id,
              ? arrival::too_early
              : arrival::repeated;
   // Neither DUP nor the topic shows whether an earlier attempt was accepted.
-  if (options_.recovers == recovery::survey)
+  if (options_.needs_survey)
     return arrival::too_early;
   const auto most = options_.limits.awaiting_release_max;
   return has_room() && (most == 0 || begun_here() < most) ? arrival::fresh
@@ -147,7 +147,7 @@ inbound_steps inbound_messages::abandon(std::uint16_t id) {
 inbound_steps inbound_messages::wait() {
   inbound_steps steps;
   has_waiter_ = true;
-  if (options_.recovers == recovery::survey && unsurveyed_ == 0)
+  if (options_.needs_survey && unsurveyed_ == 0)
     for (; unsurveyed_ < options_.shards; ++unsurveyed_)
       steps.push_back({inbound_step::kind::survey, 0, unsurveyed_});
   return steps;
@@ -167,13 +167,13 @@ inbound_steps inbound_messages::repeat(std::uint16_t id) {
 }
 
 void inbound_messages::propose(std::uint16_t id, digest content) {
-  assert(options_.recovers != recovery::survey);
+  assert(!options_.needs_survey);
   add(id, {.now = state::proposed, .pubrecs_owed = 1, .content = content});
 }
 
 [[gnu::flatten]] inbound_steps
 inbound_messages::answer(std::uint16_t id, digest content, reason_code reason) {
-  assert(options_.recovers != recovery::survey);
+  assert(!options_.needs_survey);
   inbound_steps steps;
   acknowledge(id,
               add(id, {.now = state::proposed,
@@ -181,19 +181,6 @@ inbound_messages::answer(std::uint16_t id, digest content, reason_code reason) {
                        .pubrecs_owed = 1,
                        .content = content}),
               steps);
-  return steps;
-}
-
-inbound_steps inbound_messages::probe(std::uint16_t id, digest content,
-                                      reason_code refusal, bool disconnects) {
-  assert(needs_probes());
-  add(id, {.now = state::probing,
-           .reason = refusal,
-           .disconnects = disconnects,
-           .pubrecs_owed = 1,
-           .content = content});
-  inbound_steps steps;
-  steps.push_back({inbound_step::kind::probe, id, 0});
   return steps;
 }
 
@@ -229,28 +216,6 @@ inbound_steps inbound_messages::on_published(std::uint16_t id,
   return steps;
 }
 
-inbound_steps inbound_messages::on_probed(std::uint16_t id, std::uint16_t shard,
-                                          bool is_found) {
-  inbound_steps steps;
-  auto* what = find(id, state::probing);
-  if (what == nullptr)
-    return steps;
-  if (is_found) {
-    what->reason = reason_code::success;
-    what->shard = shard;
-    note(id, *what, steps);
-  } else if (++shard < options_.shards) {
-    steps.push_back({inbound_step::kind::probe, id, shard});
-  } else {
-    const bool disconnects = what->disconnects;
-    steps.push_back({inbound_step::kind::refused, id});
-    acknowledge(id, *what, steps);
-    if (disconnects)
-      steps.push_back({inbound_step::kind::disconnect, id});
-  }
-  return steps;
-}
-
 inbound_steps
 inbound_messages::on_surveyed(std::uint16_t shard,
                               std::span<const shard::inbound_place> found) {
@@ -266,7 +231,7 @@ inbound_messages::on_surveyed(std::uint16_t shard,
       add(id, {.now = state::found, .shard = shard, .content = place.digest});
   if (--unsurveyed_ != 0)
     return steps;
-  options_.recovers = recovery::not_needed;
+  options_.needs_survey = false;
   freed.clear();
   if (std::exchange(has_waiter_, false))
     steps.push_back({inbound_step::kind::resume});
@@ -300,8 +265,7 @@ inbound_steps inbound_messages::ask_again() {
 // ---- questions -------------------------------------------------------------
 
 std::size_t inbound_messages::open() const noexcept {
-  return count(state::proposed) + count(state::probing) + count(state::noting)
-         + count(state::received);
+  return count(state::proposed) + count(state::noting) + count(state::received);
 }
 
 bool inbound_messages::awaits_shards() const noexcept {
@@ -312,8 +276,8 @@ bool inbound_messages::awaits_shards() const noexcept {
 bool inbound_messages::knows_all() const noexcept {
   // A `note` reaches the session's shard before the session's release does.
   // An unfinished release leaves the identifier in the topic's shard only.
-  return options_.recovers == recovery::not_needed && count(state::found) == 0
-         && !has_proposals() && !has_releases();
+  return !options_.needs_survey && count(state::found) == 0 && !has_proposals()
+         && !has_releases();
 }
 
 bool inbound_messages::is_idle() const noexcept {

@@ -28,13 +28,10 @@ struct inbound_step {
   enum class kind : std::uint8_t {
     pubrec,
     pubcomp,
-    note,       ///< Tell the session's shard that `shard` has the identifier.
-    release,    ///< Ask the session's shard to free the identifier.
-    survey,     ///< Ask `shard` for all identifiers that it has.
-    probe,      ///< Ask `shard` for this identifier.
-    refused,    ///< No probe has found the message, so its refusal stands.
-    disconnect, ///< That refusal ends the connection.
-    resume,     ///< Offer the PUBLISH again that had to wait.
+    note,    ///< Tell the session's shard that `shard` has the identifier.
+    release, ///< Ask the session's shard to free the identifier.
+    survey,  ///< Ask `shard` for all identifiers that it has.
+    resume,  ///< Offer the PUBLISH again that had to wait.
   };
   kind what = kind::resume;
   std::uint16_t packet_identifier = 0;
@@ -49,20 +46,15 @@ using inbound_steps = boost::container::small_vector<inbound_step, 2>;
 /// promises. The steps must be carried out in order. Not thread-safe.
 class inbound_messages {
 public:
-  /// How a session finds the messages that a topic's shard has accepted from an
-  /// earlier connection, and that the session's shard has not noted.
-  enum class recovery : std::uint8_t {
-    not_needed,
-    survey,      ///< of all shards, before the first unknown identifier
-    probes,      ///< cluster version 10: before a repetition is refused
-    unavailable, ///< earlier cluster versions
-  };
   struct options {
     inbound_limits limits{};
     std::uint16_t shards = 1;
     bool is_durable = false;
     bool is_resumed = false;
-    recovery recovers = recovery::not_needed;
+    /// A topic's shard may have accepted a message from an earlier connection
+    /// that the session's shard has not noted. All shards are then asked before
+    /// the first unknown identifier is taken.
+    bool needs_survey = false;
   };
   using digest = protocol::publish_digest;
   enum class arrival : std::uint8_t { fresh, repeated, too_many, too_early };
@@ -82,12 +74,12 @@ public:
 
   /// Whether one more message is within the Receive Maximum [MQTT-3.3.4-7].
   bool has_room() const noexcept;
-  /// Classifies a PUBLISH at QoS 2. A fresh one needs `propose`, `answer` or
-  /// `probe` next, unless the connection ends.
+  /// Classifies a PUBLISH at QoS 2. A fresh one needs `propose` or `answer`
+  /// next, unless the connection ends.
   arrival classify(std::uint16_t id, digest content) const;
   /// Is false if `classify` gives `too_early` for no identifier.
   bool may_be_too_early() const noexcept {
-    return options_.recovers == recovery::survey || !exchanges_.empty();
+    return options_.needs_survey || !exchanges_.empty();
   }
   bool is_in_use(std::uint16_t id) const { return exchanges_.contains(id); }
   /// Whether another message has the identifier, and nothing frees it yet. The
@@ -103,20 +95,12 @@ public:
   /// The message was routed or refused without a shard.
   inbound_steps answer(std::uint16_t id, digest content,
                        protocol::reason_code reason);
-  /// Whether a PUBLISH with DUP needs `probe` before it is refused.
-  bool needs_probes() const noexcept {
-    return options_.recovers == recovery::probes;
-  }
-  /// @param refusal  is the answer if no shard has the identifier.
-  inbound_steps probe(std::uint16_t id, digest content,
-                      protocol::reason_code refusal, bool disconnects);
   inbound_steps on_pubrel(std::uint16_t id);
 
   // ---- from shards; an answer that nothing awaits is ignored ----------------
 
   inbound_steps on_published(std::uint16_t id, std::uint16_t shard,
                              protocol::reason_code reason);
-  inbound_steps on_probed(std::uint16_t id, std::uint16_t shard, bool is_found);
   inbound_steps on_surveyed(std::uint16_t shard,
                             std::span<const shard::inbound_place> found);
   /// The session's shard has answered a `note` or a `release`.
@@ -134,7 +118,6 @@ public:
     return count(state::releasing) != 0 || has_postponed();
   }
   bool has_proposals() const noexcept { return count(state::proposed) != 0; }
-  std::size_t probes() const noexcept { return count(state::probing); }
   /// Whether the client waits for a packet that depends on a shard.
   bool awaits_shards() const noexcept;
   /// See `shard::session_record::knows_all_inbound`.
@@ -147,7 +130,6 @@ private:
   enum class state : std::uint8_t {
     found,     ///< by a survey; the client has not repeated it yet
     proposed,  ///< to the topic's shard
-    probing,   ///< refused, unless a shard has an earlier attempt
     noting,    ///< in the session's shard
     received,  ///< PUBREC is sent
     releasing, ///< in the session's shard, and then in the topic's
@@ -156,7 +138,6 @@ private:
   struct exchange {
     state now = state::found;
     protocol::reason_code reason = protocol::reason_code::success;
-    bool disconnects = false;  ///< see `probe`
     bool is_unknown = false;   ///< Its first PUBREL found the identifier free.
     bool is_abandoned = false; ///< Another message waits for the identifier.
     std::uint16_t shard = 0;   ///< of `found`
@@ -185,7 +166,7 @@ private:
   bool has_waiter_ = false;
   std::uint16_t unsurveyed_ = 0; ///< shards whose answers are awaited
   std::uint32_t restored_ = 0;
-  std::array<std::uint32_t, 7> counts_{}; ///< by state
+  std::array<std::uint32_t, 6> counts_{}; ///< by state
   boost::unordered_flat_map<std::uint16_t, exchange> exchanges_;
   /// A survey's answer may be older than the release of these identifiers.
   std::vector<std::uint16_t> freed_in_survey_;

@@ -86,7 +86,7 @@ public:
     former_ = std::move(former);
   }
   bool has_former() const noexcept { return !former_.empty(); }
-  /// Call this before each message, survey or probe for `shard`.
+  /// Call this before each message or survey for `shard`.
   fences fence(std::uint16_t shard) {
     if (former_.empty())
       return {};

@@ -80,8 +80,7 @@ bool has_other_copy(const session_view& owner,
   using protocol::drop_reason;
   using protocol::qos;
   using sent_copy = protocol::client_session::in_flight;
-  if (!protocol::has_receipt_mark(dropped)
-      || !owner.on.router().separates_copies(owner.client, owner.is_durable))
+  if (!protocol::has_receipt_mark(dropped) || !separates_copies(owner.client))
     return false;
   // The other copy may not have come yet, or be left to its shard.
   if (why == drop_reason::qos0_slow)

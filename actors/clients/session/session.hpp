@@ -45,9 +45,6 @@ void pump_session(reactor& on, client_ref who);
 /// is empty, because the node is overloaded.
 bool spares_memory(const session& reader) noexcept;
 
-/// Asks the cluster's version until `writer` is exact.
-bool has_exact_checkpoints(reactor& on, checkpoint_writer& writer);
-
 /// Runs on the reactor of its connection and lives exactly as long as that:
 /// an offline durable session is a record in its shard. Carries packets and
 /// deliveries to the rules of `protocol::client_session` and carries out what

@@ -6,7 +6,6 @@
 #include "actors/clients/load_watch.hpp"
 #include "actors/clients/session/session.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
-#include "base/features/owed_messages.hpp"
 #include "shard/rules.hpp"
 
 #include <algorithm>
@@ -65,7 +64,7 @@ void ask_for_pages(const session& reader, backlog_merger& merger) {
       read.after = after;
       read.limit = has_room ? limit : std::min(limit, short_page_messages);
       read.mount_size = reader.link().mount_size();
-      read.separates_copies = on.router().separates_copies(reader.link(), true);
+      read.separates_copies = separates_copies(reader.link());
       on.outboxes().to_shard(shard, std::move(read));
     });
 }
@@ -86,13 +85,6 @@ void shorten_page(shard::fetched_page& page, std::uint64_t bytes_max) {
 }
 
 } // namespace
-
-bool has_exact_checkpoints(reactor& on, checkpoint_writer& writer) {
-  if (!writer.is_exact()
-      && has_feature(on.shared(), base::features::exact_checkpoints))
-    writer.become_exact();
-  return writer.is_exact();
-}
 
 bool session::room_for_page() const noexcept {
   // A member's own backlog must let the queue fall to where its groups go on.
@@ -210,7 +202,6 @@ void session::checkpoint() {
 checkpoint_writer::session_parts
 session::extras::record_parts(const session_view& owner,
                               protocol::client_session& delivery) {
-  has_exact_checkpoints(owner.on, writer);
   return {delivery,
           backlog,
           retained,
@@ -236,8 +227,7 @@ void session::send_notes(bool checkpoints) {
   constexpr std::size_t scans_max = 256;
   checkpoints = checkpoints
                 || (states && writer.is_behind(rules_) && !recovering()
-                    && extras_->retained.scan_count() <= scans_max
-                    && has_exact_checkpoints(here(), writer));
+                    && extras_->retained.scan_count() <= scans_max);
   std::optional<shard::checkpoint_command> command;
   if (checkpoints) {
     extras_->settled = 0;
@@ -261,7 +251,7 @@ void session::send_notes(bool checkpoints) {
     states->client_id = client_id_;
     states->epoch = epoch_;
     states->who = self_;
-    if (command && writer.is_exact())
+    if (command)
       states->checkpoint = std::make_shared<const shard::checkpoint_command>(
         *std::exchange(command, std::nullopt));
     outboxes.to_shard(here().shard_of(client_id_), std::move(*states));

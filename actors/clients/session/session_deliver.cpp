@@ -142,9 +142,9 @@ inline void session::add_durable_facts(copy_facts& facts,
   facts.is_unlogged = !position && facts.qos != qos::at_most_once
                       && message.qos() != qos::at_most_once
                       && (here().shared().clustered() || !backlog.is_level());
-  facts.owes_unlogged =
-    facts.is_unlogged && subscriptions_.matches_at_qos0(message.topic())
-    && !here().router().separates_copies(*connection_, true);
+  facts.owes_unlogged = facts.is_unlogged
+                        && subscriptions_.matches_at_qos0(message.topic())
+                        && !separates_copies(*connection_);
   facts.may_be_repeated =
     extras_->resumed.is_waiting()
     && (here().is_switching()

@@ -4,7 +4,6 @@
 #include "actors/clients/connection/client_link.hpp"
 #include "actors/clients/session/session.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
-#include "base/features/rewrites.hpp"
 #include "shard/rules.hpp"
 
 #include <utility>
@@ -81,9 +80,8 @@ std::uint32_t session::keep_subscription(const shard::subscription_record& what,
   command.client_id = client_id_;
   command.epoch = epoch_;
   command.subscription = what;
-  command.subscription.knows_sent =
-    subscribes && has_feature(here().shared(), base::features::sent_filters);
-  if (!command.subscription.knows_sent)
+  command.subscription.knows_sent = subscribes;
+  if (!subscribes)
     command.subscription.sent.reset();
   command.subscribes = subscribes;
   command.who = self_;
@@ -93,8 +91,7 @@ std::uint32_t session::keep_subscription(const shard::subscription_record& what,
   if (const auto* scan = request.reads.empty()
                            ? nullptr
                            : more().retained.find(request.reads.back());
-      subscribes && is_owed_to(scan, what)
-      && has_exact_checkpoints(here(), extras_->writer)) {
+      subscribes && is_owed_to(scan, what)) {
     command.retained = {static_cast<const shard::retained_cursor&>(*scan)};
     extras_->writer.note_addition();
   }

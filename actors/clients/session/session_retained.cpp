@@ -28,8 +28,7 @@ bool has_subscription_for(const session_view& owner,
 /// separate copies, it has none for a subscription that is younger than itself.
 bool stands_in_for_retained(const session_view& reader,
                             const protocol::outbound& x) {
-  if (!x.message->retain()
-      || !reader.on.router().separates_copies(reader.client, true))
+  if (!x.message->retain() || !separates_copies(reader.client))
     return x.message->retain();
   auto copies = protocol::is_bundle(x) ? x.more_identifiers->size() : 1;
   return !reader.filters.any_matching(

@@ -10,9 +10,6 @@
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/streams/stream_cursor.hpp"
 #include "actors/tenants/group_names.hpp"
-#include "base/features/groups.hpp"
-#include "base/features/offline_qos0.hpp"
-#include "base/features/version_9.hpp"
 #include "devices/topics.hpp"
 #include "protocol/hash.hpp"
 
@@ -33,8 +30,7 @@ namespace {
 /// @param begins_grace  the shards have to store the group from now on.
 void report_on_single_node(reactor& on, const shared_group& group,
                            bool begins_grace) {
-  if ((!begins_grace && !group.is_stored())
-      || !has_feature(on.shared(), base::features::group_grace))
+  if (!begins_grace && !group.is_stored())
     return;
   group.is_kept = begins_grace;
   const auto report = [&](bool joins, std::uint32_t seconds) {
@@ -300,8 +296,7 @@ subscription_handler::subscribe_one(const protocol::subscription_request& in,
   auto options = in.options;
   options.maximum_qos =
     std::min(options.maximum_qos, static_cast<qos>(limits.max_qos_allowed));
-  if (parsed.value().filter.starts_with(stream_filters)
-      && has_feature(here().shared(), base::features::streams)) {
+  if (parsed.value().filter.starts_with(stream_filters)) {
     if (what.what != subscription_filter::kind::plain
         || is_inside(client().scope()))
       return reason_code::topic_filter_invalid;
@@ -319,11 +314,9 @@ subscription_handler::subscribe_one(const protocol::subscription_request& in,
     options.no_local = what.what != subscription_filter::kind::shared;
     options.retain_as_published = true;
   }
-  options.keeps_qos0 =
-    limits.offline_qos0 && is_durable()
-    && what.what != subscription_filter::kind::shared
-    && !what.filter.starts_with(devices::things_prefix)
-    && has_feature(here().shared(), base::features::offline_qos0);
+  options.keeps_qos0 = limits.offline_qos0 && is_durable()
+                       && what.what != subscription_filter::kind::shared
+                       && !what.filter.starts_with(devices::things_prefix);
   if (what.what == subscription_filter::kind::shared)
     subscribe_group(what, sent, pack(options), identifier, request);
   else if (exclusive && clustered) {

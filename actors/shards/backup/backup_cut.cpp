@@ -4,7 +4,6 @@
 #include "actors/node.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/shards/shard_actor.hpp"
-#include "base/features/version_6.hpp"
 #include "protocol/safe_text.hpp"
 #include "shard/rules.hpp"
 
@@ -213,17 +212,15 @@ std::string backup_cut::name_source(std::size_t number) const {
 void backup_cut::choose_sources() {
   const auto& shared = node_.shared();
   const auto self = shard::node_of(shared.options.life);
-  const bool others_answer = has_feature(shared, base::features::placement);
   // A local replica may lag or be on its way out, so every second attempt takes
   // the rows from the leaders.
   const bool prefers_local = attempts_ % 2 == 1;
   sources_.resize(shared.shard_actors.size());
   for (std::size_t i = 0; i < sources_.size(); ++i) {
     const auto number = static_cast<std::uint16_t>(i);
-    sources_[i] =
-      !others_answer || (prefers_local && shared.locations.is_local(number))
-        ? self
-        : shared.locations.leader(number);
+    sources_[i] = prefers_local && shared.locations.is_local(number)
+                    ? self
+                    : shared.locations.leader(number);
   }
 }
 

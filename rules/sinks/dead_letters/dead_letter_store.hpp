@@ -34,10 +34,8 @@ public:
   void stop();
   /// @param limit  0: none.
   void set_max_bytes(std::uint64_t limit) { max_bytes_ = limit; }
-  /// Applies `durable.set_poison_aside` and `durable.reorder_for_poison`.
-  void set_poison_aside(bool enabled, bool may_reorder) {
-    poison_.configure(enabled, may_reorder);
-  }
+  /// Applies `durable.set_poison_aside` .
+  void set_poison_aside(bool enabled) { poison_.configure(enabled); }
 
   /// Waits until the letters are committed. After an error the caller must keep
   /// the original messages and try again: `exhausted` means that the store is

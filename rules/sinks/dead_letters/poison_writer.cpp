@@ -42,8 +42,7 @@ poison_writer::poison_writer(actors::shared_state& node,
               });
 }
 
-void poison_writer::configure(bool enabled, bool may_reorder) {
-  node_.suspects->set_reordering(may_reorder);
+void poison_writer::configure(bool enabled) {
   node_.suspects->set_enabled(enabled);
 }
 

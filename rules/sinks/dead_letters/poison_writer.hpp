@@ -24,7 +24,7 @@ public:
   /// The arguments outlive this.
   poison_writer(actors::shared_state& node, dead_letter_store& store);
 
-  void configure(bool enabled, bool may_reorder);
+  void configure(bool enabled);
   /// Ends the thread. Call it while the node still runs.
   void stop() { task_.stop(); }
 

@@ -129,7 +129,6 @@ BOOST_AUTO_TEST_CASE(an_older_program_votes_and_is_told_not_to_decide) {
   without_third.lost(3);
   without_third.begin(start, {right, stored, 24h});
   BOOST_TEST(!without_third.known());
-  BOOST_TEST(without_third.tells(start).value().lowest == 0U);
   clock.begin(start + 1h, {right + hour, stored, 24h}); // it tells only once
   BOOST_TEST(clock.at(start + 1h) == right + hour);
 }

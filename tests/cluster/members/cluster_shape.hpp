@@ -3,7 +3,6 @@
 // for each of them in the real program.
 
 #include "actors/routing/metadata/cluster_versions.hpp"
-#include "base/features/version_6.hpp"
 #include "cluster/members/node_list.hpp"
 #include "cluster/members/placement_records.hpp"
 #include "cluster/members/replicas.hpp"
@@ -100,7 +99,7 @@ inline void maintain_member_list(actors::shared_state& leader,
   const auto record = records.find(node_list::key);
   const auto placed = cluster::members::read_placement(records);
   const auto shards = static_cast<std::uint16_t>(leader.shard_actors.size());
-  if (!placed && actors::has_feature(leader, base::features::placement)) {
+  if (!placed) {
     // After an upgrade, the operator chooses the number of replicas.
     std::vector<shard::node_id> voters;
     for (std::uint32_t i = 1; i <= (record ? shape.storing : 1); ++i)

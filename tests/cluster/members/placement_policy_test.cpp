@@ -37,7 +37,7 @@ public:
 
   /// Returns the targets of the moves that are in progress afterwards.
   std::multiset<node_id> plan() {
-    layout = plan_placement(layout, nodes, settings);
+    layout = plan_placement(layout, nodes, replace_after);
     BOOST_CHECK(placement::parse(layout.text()) == layout);
     std::multiset<node_id> targets;
     for (const auto& one : layout.shards)
@@ -105,7 +105,7 @@ public:
   }
 
   placement layout;
-  placement_settings settings{.replace_after = 15min};
+  std::chrono::milliseconds replace_after = 15min;
   std::vector<node_condition> nodes;
   std::mt19937 random{troupe::test::given_seed().value_or(1)};
 };
@@ -221,16 +221,15 @@ BOOST_AUTO_TEST_CASE(a_lost_member_does_not_hold_up_the_removal_of_another) {
   BOOST_TEST(all.sizes() == "3 3");
 }
 
-BOOST_AUTO_TEST_CASE(a_new_planner_keeps_the_placement_after_a_lost_zone) {
-  modelled_cluster all{"xyzxyz"};
-  all.settings.limits_zones = false; // as before cluster version 9
+BOOST_AUTO_TEST_CASE(a_new_planner_keeps_the_placement_after_two_lost_nodes) {
+  modelled_cluster all{"aaaaaa"};
   all.stop(1, 15min);
   all.stop(4, 15min);
   all.settle();
   BOOST_TEST(all.load(1) + all.load(4) == 0U);
   all.stop(1, 0min);
   all.stop(4, 0min);
-  const auto next = plan_placement(all.layout, all.nodes, all.settings);
+  const auto next = plan_placement(all.layout, all.nodes, all.replace_after);
   BOOST_CHECK(next == all.layout);
 }
 

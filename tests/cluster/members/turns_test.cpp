@@ -104,19 +104,14 @@ std::string parts_per_round_trip(snapshot_window& window, int rounds,
 } // namespace
 
 BOOST_AUTO_TEST_CASE(a_snapshot_keeps_4_mib_in_flight_unless_the_link_is_slow) {
-  snapshot_window window{true};
+  snapshot_window window;
   BOOST_TEST(parts_per_round_trip(window, 6, 30) == "1 2 4 8 16 16 ");
   BOOST_TEST(parts_per_round_trip(window, 2, 30, 3 << 20) == "2 2 ");
   BOOST_TEST(parts_per_round_trip(window, 6, 2'000) == "16 8 4 2 1 1 ");
 }
 
-BOOST_AUTO_TEST_CASE(a_node_of_an_older_release_gets_one_part_at_a_time) {
-  snapshot_window window{false};
-  BOOST_TEST(parts_per_round_trip(window, 3, 30) == "1 1 1 ");
-}
-
 BOOST_AUTO_TEST_CASE(a_repeated_or_impossible_confirmation_makes_no_room) {
-  snapshot_window window{false};
+  snapshot_window window;
   window.add(1, {});
   BOOST_TEST(!window.confirm(0, {}));
   BOOST_TEST(!window.confirm(2, {}));

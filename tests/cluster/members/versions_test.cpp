@@ -3,7 +3,7 @@
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/shards/node_storage.hpp"
 #include "actors/shards/shard_actor.hpp"
-#include "base/features/version_6.hpp"
+#include "base/replayed_features.hpp"
 #include "tests/cluster/members/equal_rows.hpp"
 
 #include <boost/test/unit_test.hpp>

@@ -6,8 +6,6 @@
 #include "actors/operations/outside_messages.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/shards/reactor.hpp"
-#include "base/features/version_8.hpp"
-#include "base/features/version_9.hpp"
 #include "base/task_epoch.hpp"
 #include "devices/catalog.hpp"
 #include "devices/topics.hpp"
@@ -70,7 +68,6 @@ std::optional<std::uint32_t> fleet::draw_node() {
   std::vector<std::uint32_t> serving;
   for (std::uint32_t i = 0; i < nodes_.size(); ++i)
     if (nodes_.runs(i) && nodes_.listens(i)
-        && actors::has_feature(state_of(i), base::features::devices)
         && (!is_registered_ || state_of(i).has_devices.load()))
       serving.push_back(i);
   if (serving.empty())
@@ -147,7 +144,7 @@ void fleet::send_command(model_device& device) {
       || command_calls_ == command_calls_max)
     return;
   const auto node = draw_node();
-  if (!node || !actors::has_feature(state_of(*node), base::features::receipts))
+  if (!node)
     return;
   const auto key = device.record().command_key(chance(50));
   // The payload shows which call has published, so the fingerprint lacks it.
