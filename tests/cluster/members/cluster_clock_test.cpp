@@ -121,10 +121,10 @@ BOOST_AUTO_TEST_CASE(downtime_counts_from_the_latest_stored_time_to_its_limit) {
   BOOST_TEST(time_of({right + 8 * hour, right}, 3, 0s) == stored);
 }
 
-BOOST_AUTO_TEST_CASE(an_older_program_votes_and_is_told_not_to_decide) {
+BOOST_AUTO_TEST_CASE(a_clock_that_was_heard_before_the_start_counts) {
   cluster_clock clock{2, 3};
-  clock.heard(1, {false, 1, right + 8 * hour, stored}, start);
-  clock.heard(3, {false, 1, right, stored}, start);
+  clock.heard(1, {false, right + 8 * hour, stored}, start);
+  clock.heard(3, {false, right, stored}, start);
   auto without_third = clock;
   without_third.lost(3);
   without_third.begin(start, {right, stored, 24h});
