@@ -6,7 +6,7 @@ troupe_precompile(troupe_server service)
 troupe_batch(troupe_server access/access.cpp access/access_warnings.cpp access/bans.cpp
   broker.cpp
   health.cpp monitoring/log.cpp monitoring/log_file.cpp monitoring/log_followers.cpp
-  monitoring/refused_logins.cpp monitoring/health_rules.cpp monitoring/metrics.cpp
+  monitoring/recent_refusals.cpp monitoring/health_rules.cpp monitoring/metrics.cpp
   monitoring/rule_metrics.cpp process/data_directory.cpp process/service_manager.cpp
   process/new_life.cpp process/shutdown_guard.cpp
   broker_reload.cpp settings/changed_settings.cpp

@@ -73,8 +73,10 @@ void unsubscribed(const client_link& client, std::string_view filter,
 // ---- packets and messages --------------------------------------------------
 
 /// @param by  the source that has decided; empty if the answer was cached
+/// @param earlier_by  the source of a cached answer, if it is known
 void authorized(const client_view& view, const auth::request& what,
-                auth::decision answer, std::string_view by);
+                auth::decision answer, std::string_view by,
+                std::string_view earlier_by = {});
 /// Whether `authorized` has an observer, which needs cached answers too.
 inline bool is_authorization_observed(const reactor& on) noexcept {
   return on.has_any(by_traces | observer(rule_event::authorization));

@@ -11,7 +11,7 @@ void client_view::log(log_level level, std::string_view cause,
 
 void log_client(reactor& on, const auth::identity& who, log_level level,
                 std::string_view cause, std::string_view text,
-                std::string_view topic, std::string_view authenticator) {
+                std::string_view topic, const log_verdict& verdict) {
   const auto peer =
     who.peer->size() != 0 ? who.peer->to_string() : std::string{};
   on.log({.level = level,
@@ -22,7 +22,7 @@ void log_client(reactor& on, const auth::identity& who, log_level level,
           .user = who.shown_user_name(),
           .listener = who.listener,
           .topic = topic,
-          .authenticator = authenticator});
+          .verdict = verdict});
 }
 
 } // namespace troupe::actors

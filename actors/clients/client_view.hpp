@@ -49,6 +49,6 @@ struct client_view {
 void log_client(reactor& on, const auth::identity& who, log_level level,
                 std::string_view cause, std::string_view text,
                 std::string_view topic = {},
-                std::string_view authenticator = {});
+                const log_verdict& verdict = {});
 
 } // namespace troupe::actors

@@ -44,6 +44,12 @@ class suspect_table;
 
 /// Where logs go; the node does not know how they are written.
 enum class log_level : std::uint8_t { debug, info, warning, error };
+/// Why a login or a request was refused, for the client's page.
+struct log_verdict {
+  std::string_view by = {};   ///< an authenticator or ACL source; may be empty
+  std::string_view rule = {}; ///< the place of an ACL rule; may be empty
+  std::uint8_t reason = 0;    ///< the Reason Code of a CONNACK; 0: none
+};
 struct log_line {
   log_level level = log_level::info;
   std::string_view cause = {};    ///< a fixed text: the rate limit is per cause
@@ -54,8 +60,7 @@ struct log_line {
   std::string_view listener = {}; ///< `tcp:default`, may be empty
   std::string_view topic = {};    ///< name or filter, may be empty
   bool always = false;            ///< whatever rate limit and level are
-  /// The link that refused a login, for the client's page; may be empty.
-  std::string_view authenticator = {};
+  log_verdict verdict = {};
   bool skips_rate_limit = false; ///< The caller limits these lines itself.
 };
 using log_sink = std::function<void(const log_line&)>;

@@ -180,6 +180,9 @@ void unlogged_publisher::finished(unlogged_publication&& what,
   if (how != outcome::returned
       && what.message->qos() != protocol::qos::at_most_once)
     stored_.remove(what.message->topic());
+  if (how == outcome::unmatched && reactor_.tracing())
+    reactor_.trace_message("unmatched", *what.message, {},
+                           "no subscriber matches");
   if (how != outcome::returned)
     acknowledge(what, how == outcome::unmatched
                         ? reason_code::no_matching_subscribers

@@ -6,7 +6,7 @@
 #include "net/drivers/server_error.hpp"
 #include "server/monitoring/log_file.hpp"
 #include "server/monitoring/log_followers.hpp"
-#include "server/monitoring/refused_logins.hpp"
+#include "server/monitoring/recent_refusals.hpp"
 #include "server/text/text.hpp"
 
 #include <spdlog/sinks/stdout_sinks.h>
@@ -18,7 +18,8 @@
 namespace troupe::server {
 
 struct log_writer::state {
-  refused_logins refusals;
+  recent_refusals refusals;
+  recent_refusals denials;
   struct window {
     std::chrono::steady_clock::time_point began;
     std::uint64_t written = 0;
@@ -78,6 +79,20 @@ std::string loggable_text(const actors::log_line& line) {
     line.text.substr(0, line.text.find(net::drivers::echo_mark)));
 }
 
+recent_refusals::refusal refusal_of(const actors::log_line& line) {
+  constexpr auto most = recent_refusals::text_max;
+  return {.client_id = shortened(line.client, most),
+          .user_name = shortened(line.user, most),
+          .peer = std::string{line.peer},
+          .why = shortened(line.text, most),
+          .at = std::chrono::steady_clock::now(),
+          .by = std::string{line.verdict.by},
+          .reason = line.verdict.reason,
+          .is_publish = line.cause == "publish.denied",
+          .topic = shortened(line.topic, most),
+          .rule = std::string{line.verdict.rule}};
+}
+
 } // namespace
 
 log_writer::log_writer(const config::log& settings)
@@ -102,15 +117,15 @@ log_writer::log_writer(const config::log& settings)
 
 log_writer::~log_writer() = default;
 
-const refused_logins& log_writer::refusals() const { return state_->refusals; }
+const recent_refusals& log_writer::refusals() const { return state_->refusals; }
+
+const recent_refusals& log_writer::denials() const { return state_->denials; }
 
 void log_writer::write(const actors::log_line& line) {
   if (line.cause == "connect.refused")
-    state_->refusals.add(
-      {shortened(line.client, refused_logins::text_max),
-       shortened(line.user, refused_logins::text_max), std::string{line.peer},
-       shortened(line.text, refused_logins::text_max),
-       std::chrono::steady_clock::now(), 1, std::string{line.authenticator}});
+    state_->refusals.add(refusal_of(line));
+  else if (line.cause == "publish.denied" || line.cause == "subscribe.denied")
+    state_->denials.add(refusal_of(line));
   const auto level = level_of(line.level);
   auto& out = line.always ? *state_->audit : *state_->out;
   if (!out.should_log(level))

@@ -9,7 +9,7 @@
 
 namespace troupe::server {
 
-class refused_logins;
+class recent_refusals;
 
 /// Writes lines with level, cause, text and the client's names; long
 /// values are cut. A cause with more lines than `log.rate_limit` is
@@ -38,7 +38,9 @@ public:
   void set_level(config::log_level to);
   config::log_level level() const;
   /// Of the lines `connect.refused`, whatever level and rate limit are.
-  const refused_logins& refusals() const;
+  const recent_refusals& refusals() const;
+  /// The same for the lines `publish.denied` and `subscribe.denied`.
+  const recent_refusals& denials() const;
 
 private:
   struct state;

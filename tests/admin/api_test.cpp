@@ -6,7 +6,7 @@
 #include "admin/api/caller_rate_limit.hpp"
 #include "admin/operations/access/api_keys.hpp"
 #include "config/sections.hpp"
-#include "server/monitoring/refused_logins.hpp"
+#include "server/monitoring/recent_refusals.hpp"
 
 #include <boost/json.hpp>
 #include <boost/test/unit_test.hpp>
@@ -461,15 +461,15 @@ BOOST_AUTO_TEST_CASE(slow_exports_of_devices_do_not_delay_a_list) {
 }
 
 BOOST_AUTO_TEST_CASE(refusals_are_counted_bounded_and_forgotten) {
-  refused_logins all;
-  const refused_logins::time_point now{};
+  recent_refusals all;
+  const recent_refusals::time_point now{};
   for (int i = 0; i != 1'000; ++i) {
     all.add({"stranger-" + std::to_string(i), "", "", "", now});
     all.add({"till", "", "", "", now});
   }
-  BOOST_TEST(all.latest(now).size() == refused_logins::clients_max);
+  BOOST_TEST(all.latest(now).size() == recent_refusals::clients_max);
   BOOST_TEST(all.latest(now).front().times == 1'000U);
-  BOOST_TEST(all.latest(now + refused_logins::remembered).empty());
+  BOOST_TEST(all.latest(now + recent_refusals::remembered).empty());
 }
 
 BOOST_AUTO_TEST_SUITE_END()

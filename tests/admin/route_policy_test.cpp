@@ -112,7 +112,7 @@ connections read lists lenient
 connections read lists redacted
   GET /mqtt/topic_rewrite
 connections read lookups
-  GET /stream/{name}
+  GET /clients/{clientid}/denials GET /stream/{name}
 connections read lookups lenient
   GET /clients/{clientid} GET /clients/{clientid}/inflight_messages
   GET /clients/{clientid}/mqueue_messages GET /clients/{clientid}/refusals

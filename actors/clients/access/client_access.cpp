@@ -107,6 +107,7 @@ auth::decision client_access::may(const client_view& client,
   // A client that stays after its login has expired keeps its subscriptions.
   if (late != if_late::go_on && client.account.login_acl_expired
       && !client.account.superuser) {
+    note_denial(client, what, "login");
     client_events::authorized(client, what, auth::decision::deny, "login");
     return auth::decision::deny;
   }
@@ -124,7 +125,7 @@ auth::decision client_access::may(const client_view& client,
   if (const auto known = its.cached(what, generation, client.on.now())) {
     count(numbers.authorization_cache_hit);
     if (!what.needs_rule || late != if_late::go_on) // not for each delivery
-      client_events::authorized(client, what, *known, "");
+      report_known(client, what, *known);
     return *known;
   }
   count(numbers.authorization_cache_miss);
@@ -133,19 +134,58 @@ auth::decision client_access::may(const client_view& client,
     if (auth::is_failure(*known))
       its.end_packet(); // An operator's request has no packet that would end.
     else
-      client_events::authorized(client, what, *known, "");
+      report_known(client, what, *known);
     return *known;
   }
   const auto said = ask_chain(client, what, late);
   if (auth::is_failure(said.what)) {
     note_failure(client, what.topic, said.by);
   } else if (said.what != auth::decision::later) {
+    if (said.what == auth::decision::deny)
+      note_denial(client, what, said.by);
     client_events::authorized(client, what, said.what, said.by);
     its.store(what, said.what, generation, client.on.now(), said.valid_for);
   } else if (late == if_late::hold_packet) {
     its.hold(what, client.on.now());
   }
   return said.what;
+}
+
+void client_access::note_denial(const client_view& client,
+                                const auth::request& what,
+                                std::string_view by) {
+  const auto& chain = client.on.access().authorization;
+  ensure_permissions(client.on).note_denial(
+    {permissions::question{what}, std::string{by},
+     chain ? chain->rule_of(by, client.identity(), what) : std::string{}},
+    client.on.access_cache().entries);
+}
+
+void client_access::report_known(const client_view& client,
+                                 const auth::request& what,
+                                 auth::decision answer) const {
+  const auto* denial =
+    answer == auth::decision::deny ? permissions_->denial_of(what) : nullptr;
+  client_events::authorized(client, what, answer, {},
+                            denial != nullptr ? denial->by : std::string_view{});
+}
+
+void client_access::log_denial(const client_view& client, auth::request what,
+                               std::string_view text,
+                               std::string_view topic) const {
+  const permissions::denial* denial = nullptr;
+  // A delayed message may have been denied for its whole topic.
+  for (const auto asked : {what.topic, topic}) {
+    what.topic = asked;
+    if (denial == nullptr && permissions_)
+      denial = permissions_->denial_of(what);
+  }
+  log_client(client.on, client.identity(), log_level::info,
+             what.what == auth::action::publish ? "publish.denied"
+                                                : "subscribe.denied",
+             text, topic,
+             denial != nullptr ? log_verdict{denial->by, denial->rule}
+                               : log_verdict{});
 }
 
 auth::authorization_chain::verdict
@@ -247,7 +287,7 @@ auth::decision client_access::may_publish(const client_view& client,
                : may(client, what, if_late::hold_packet);
   if (answer == auth::decision::deny) {
     count(client.on.numbers().authorization_denied_publish);
-    client.log(log_level::info, "publish.denied",
+    log_denial(client, what,
                "the client may not publish to the topic", topic);
   }
   return answer;
@@ -275,7 +315,7 @@ client_access::may_subscribe(const client_view& client,
                         : may(client, what, if_late::hold_packet);
   if (answer == auth::decision::deny) {
     count(client.on.numbers().authorization_denied_subscribe);
-    client.log(log_level::info, "subscribe.denied",
+    log_denial(client, what,
                is_guarded_sys(client, what)
                  ? "the client may not subscribe to the topic: $SYS needs a "
                    "local client, a superuser or an ACL rule that allows it"
@@ -400,6 +440,8 @@ client_access::consequences client_access::take(const client_view& client,
   next.has_failed = current && auth::is_failure(answer.decided);
   if (next.has_failed && !answer.by.empty())
     note_failure(client, asked.topic, answer.by);
+  if (current && answer.decided == auth::decision::deny)
+    note_denial(client, asked.request(), answer.by);
   next.frees_packet = permissions_->answered(
     asked, answer.decided, answer.generation, current, now, answer.valid_for);
   if (!has_session || asked.what != auth::action::subscribe)

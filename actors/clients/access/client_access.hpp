@@ -199,6 +199,15 @@ private:
                            std::string_view whole_topic);
   auth::decision may(const client_view& client, const auth::request& what,
                      if_late late);
+  /// Remembers which source and rule have denied a request.
+  void note_denial(const client_view& client, const auth::request& what,
+                   std::string_view by);
+  /// Reports a decision that was made earlier.
+  void report_known(const client_view& client, const auth::request& what,
+                    auth::decision answer) const;
+  /// Logs a denied packet with the source and the rule that have decided.
+  void log_denial(const client_view& client, auth::request what,
+                  std::string_view text, std::string_view topic) const;
   /// A subscription stays while the ACL allows any filter that has led to it.
   auth::decision may_hold(const client_view& client,
                           const subscription_info& one, if_late late,

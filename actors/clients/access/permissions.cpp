@@ -30,6 +30,24 @@ permissions::decided_late(const auth::request& what) const {
   return std::nullopt;
 }
 
+void permissions::note_denial(denial made, std::size_t most) {
+  auto& all = ensure_deliveries().denials;
+  std::erase_if(
+    all, [&](const denial& x) { return x.asked.is(made.asked.request()); });
+  if (!all.empty() && all.size() >= most)
+    all.erase(all.begin());
+  all.push_back(std::move(made));
+}
+
+const permissions::denial*
+permissions::denial_of(const auth::request& what) const {
+  if (deliveries_)
+    for (const auto& x : deliveries_->denials)
+      if (x.asked.is(what))
+        return &x;
+  return nullptr;
+}
+
 bool permissions::begin_packet() noexcept {
   packet_ = packet_ == packet::ready ? packet::again : packet::fresh;
   if (deliveries_ && !looks_again())

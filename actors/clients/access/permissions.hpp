@@ -52,6 +52,13 @@ public:
     bool needs_rule;
   };
 
+  /// What has denied a request. The cache keeps only the decision.
+  struct denial {
+    question asked;
+    std::string by;   ///< as `authorization_chain::verdict::by`
+    std::string rule; ///< empty if the source cannot name one
+  };
+
   /// @param how  outlives this.
   explicit permissions(const auth::decision_cache::options& how)
     : cache_(how) {}
@@ -71,6 +78,10 @@ public:
     cache_.store(what, answer, generation, valid_for == auth::until_acl_changes,
                  now, valid_for);
   }
+  /// Keeps the latest `most` denials, and at least this one.
+  void note_denial(denial made, std::size_t most);
+  /// Null if no ACL source has denied this of late.
+  const denial* denial_of(const auth::request& what) const;
   /// The client's own rules have changed within a generation.
   void forget_decisions() noexcept {
     cache_.clear();
@@ -210,6 +221,7 @@ private:
     outage_wait outage;           ///< of `awaited`
     // These are here to cost other clients no memory.
     known_devices known;
+    std::vector<denial> denials; ///< the oldest first
     outage_wait packet_outage;
     time_point blind_ping_at{};
   };

@@ -313,13 +313,13 @@ login_runner::progress login_runner::refuse(const login::refusal& x) {
     count(here().numbers().connack_auth_error);
   client_events::connect_refused(client_, &login_, x.reason, x.cause, x.told,
                                  x.link);
-  return turn_away(x.cause, x.link);
+  return turn_away(x.cause, {.by = x.link, .reason = std::to_underlying(x.reason)});
 }
 
 login_runner::progress login_runner::turn_away(std::string_view cause,
-                                               std::string_view authenticator) {
+                                               const log_verdict& verdict) {
   log_client(here(), client_.identity(), log_level::info, "connect.refused",
-             cause, {}, authenticator);
+             cause, {}, verdict);
   return ended{std::string{cause}};
 }
 

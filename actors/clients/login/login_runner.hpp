@@ -66,7 +66,7 @@ public:
   progress refuse(const login::refusal& x);
   /// Ends the login without a CONNACK, and says why in the log.
   progress turn_away(std::string_view cause,
-                     std::string_view authenticator = {});
+                     const log_verdict& verdict = {});
   std::unique_ptr<client_account>
   take_account(const shard::claim_granted& grant);
   /// Creates and restores the session, once the connection has its account.

@@ -246,6 +246,10 @@ void client_publisher::handle(session& owner, const publish_acked& in) {
     count(token.logged || in.is_stored ? on.numbers().acked_committed
                                        : on.numbers().acked_direct);
   }
+  if (in.reason == reason_code::no_matching_subscribers && token.logged
+      && on.tracing())
+    trace_cause(on, owner.link().identity(), "unmatched",
+                "no subscriber matches");
   const bool is_qos1 = token.level == qos::at_least_once;
   if (const auto arrival = messages.pending().remove(token.shard, is_qos1))
     on.clock().acknowledged(*arrival);

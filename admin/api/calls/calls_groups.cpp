@@ -50,15 +50,30 @@ constexpr api_field group_fields[] = {
     .must(),
   boolean("declared", "Whether messages are kept without members").must(),
 };
+constexpr api_field cause_field =
+  text("cause", "Of a refused login: the kind of its reason. A drained node and a failing back end are unavailable")
+    .one_of("credentials|banned|unavailable|limit|other");
+constexpr api_field authenticator_field =
+  text("authenticator", "The authenticator that denied the client or failed")
+    .or_null();
+constexpr api_field action_field =
+  text("action", "What the ACL has denied").one_of("publish|subscribe");
+constexpr api_field topic_field = text("topic", "The denied topic or filter");
+constexpr api_field source_field =
+  text("source", "The ACL source that has denied it; login for the ACL of the client's login, no_match for the default, and null for a reserved topic")
+    .or_null();
+constexpr api_field rule_field =
+  text("rule", "The place of the deciding ACL rule, if the source names it").or_null();
 constexpr api_field reason_fields[] = {
   text("kind", "The kind of problem")
-    .one_of("backlog|drops|flapping|slow|refused|login")
+    .one_of("backlog|drops|flapping|slow|refused|login|denied")
     .must(),
   integer("value", "A number of messages, of attempts or of milliseconds, "
                    "depending on the kind")
     .must(),
   text("text", "The explanation of the problem").must(),
   text("advice", "How to fix the problem").must(),
+  cause_field, authenticator_field, action_field, topic_field, source_field, rule_field,
 };
 constexpr api_field trouble_fields[] = {
   text("clientid", "Client Identifier").must(),
@@ -75,10 +90,18 @@ constexpr api_field refusal_fields[] = {
   text("refused_at", "When the client was refused last").must(),
   text("username", "User name").or_null(),
   text("peername", "The client's address and port").must(),
-  text("authenticator", "The authenticator that denied the client or failed")
-    .or_null(),
+  authenticator_field, cause_field,
   text("reason", "Why the client was refused").must(),
   integer("count", "The number of recent refusals on this node").must(),
+};
+constexpr api_field denial_fields[] = {
+  text("node", "The node that denied the request").must(),
+  text("refused_at", "When a request of the client was denied last").must(),
+  text("username", "User name").or_null(),
+  text("peername", "The client's address and port").must(),
+  action_field.must(), topic_field.must(), source_field, rule_field,
+  text("reason", "The line of the log").must(),
+  integer("count", "The number of recent denials on this node, of any topic").must(),
 };
 constexpr api_field group_parameters[] = {page_parameter, limit_parameter,
                                           list_cursor_parameter};
@@ -191,9 +214,10 @@ api_result list_troubles(api_server& api, const api_request& request) {
   return json::value(std::move(made));
 }
 
+template <class Op>
 api_result list_client_refusals(api_server& api, const api_request& request) {
   auto all =
-    ask_all(api, request, ops::list_refusals{request.parameter("clientid")});
+    ask_all(api, request, Op{request.parameter("clientid")});
   if (all.failure)
     return to_api(*all.failure);
   json::object made;
@@ -211,6 +235,12 @@ constexpr api_field refusal_list[] = {
   missing_nodes_field};
 constexpr api_outcome refusals[] = {
   {200, "The refusals", object(refusal_list)}};
+constexpr api_field denial_list[] = {
+  object("data", "Each node's latest denial within ten minutes", denial_fields)
+    .many()
+    .must(),
+  missing_nodes_field};
+constexpr api_outcome denials[] = {{200, "The denials", object(denial_list)}};
 constexpr api_field trouble_list[] = {
   object("data", "Sorted by severity, the worst first", trouble_fields)
     .many()
@@ -243,10 +273,17 @@ constexpr api_call calls[] = {
    .path = "/clients/{clientid}/refusals",
    .summary = "Show why a client's recent logins were refused",
    .access = api_access::read,
-   .answer = &list_client_refusals,
+   .answer = &list_client_refusals<ops::list_refusals>,
    .outcomes = refusals,
    .pool = api_pool::lookups,
    .strictness = api_strictness::lenient},
+  {.method = api_method::get,
+   .path = "/clients/{clientid}/denials",
+   .summary = "Show what the ACL has denied a client recently, and why",
+   .access = api_access::read,
+   .answer = &list_client_refusals<ops::list_denials>,
+   .outcomes = denials,
+   .pool = api_pool::lookups},
 };
 
 } // namespace groups_routes

@@ -13,7 +13,7 @@
 #include "server/monitoring/alarm_history.hpp"
 #include "server/monitoring/emqx_metrics.hpp"
 #include "server/monitoring/metrics.hpp"
-#include "server/monitoring/refused_logins.hpp"
+#include "server/monitoring/recent_refusals.hpp"
 #include "server/settings/shared_settings.hpp"
 #include "server/text/json_fields.hpp"
 #include "server/text/text.hpp"
@@ -83,7 +83,7 @@ json::array report_rows(const control_context& context, report_kind kind,
   switch (kind) {
   case report_kind::troubles:
     return context.services.troubled_clients.find(
-      context.node, broker.log().refusals(), latest);
+      context.node, broker.log(), latest);
   case report_kind::prometheus:
     return {json::object{{"text", metrics_with_emqx_names(context)}}};
   case report_kind::settings: {
@@ -123,6 +123,31 @@ json::array report_rows(const control_context& context, report_kind kind,
   return {std::move(figures)};
 }
 
+json::value
+refusal_rows(const control_context& context, const server::recent_refusals& all,
+             const std::string& client_id,
+             json::object (*details_of)(const server::recent_refusals::refusal&)) {
+  const auto now = std::chrono::steady_clock::now();
+  const auto wanted =
+    server::shortened(client_id, server::recent_refusals::text_max);
+  json::array rows;
+  for (const auto& refusal : all.latest(now)) {
+    if (refusal.client_id != wanted)
+      continue;
+    const auto age =
+      std::chrono::duration_cast<std::chrono::milliseconds>(now - refusal.at);
+    auto row = details_of(refusal);
+    row["node"] = context.node.options().name;
+    row["refused_at"] = base::print_time(base::wall_ms() - age.count());
+    row["username"] = refusal.user_name.empty() ? json::value(nullptr) : json::value(refusal.user_name);
+    row["peername"] = refusal.peer;
+    row["reason"] = refusal.why;
+    row["count"] = refusal.times;
+    rows.push_back(std::move(row));
+  }
+  return rows;
+}
+
 } // namespace
 
 operation_result node_status::run(const control_context& context) const {
@@ -157,27 +182,13 @@ operation_result node_status::run(const control_context& context) const {
 }
 
 operation_result list_refusals::run(const control_context& context) const {
-  const auto now = std::chrono::steady_clock::now();
-  const auto wanted = server::shortened(id, server::refused_logins::text_max);
-  const auto or_null = [](const std::string& text) {
-    return text.empty() ? json::value(nullptr) : json::value(text);
-  };
-  json::array rows;
-  for (const auto& refusal : context.broker.log().refusals().latest(now)) {
-    if (refusal.client_id != wanted)
-      continue;
-    const auto age =
-      std::chrono::duration_cast<std::chrono::milliseconds>(now - refusal.at);
-    rows.push_back(json::object{
-      {"node", context.node.options().name},
-      {"refused_at", base::print_time(base::wall_ms() - age.count())},
-      {"username", or_null(refusal.user_name)},
-      {"peername", refusal.peer},
-      {"authenticator", or_null(refusal.authenticator)},
-      {"reason", refusal.why},
-      {"count", refusal.times}});
-  }
-  return json::value(std::move(rows));
+  return refusal_rows(context, context.broker.log().refusals(), id,
+                      &refusal_details);
+}
+
+operation_result list_denials::run(const control_context& context) const {
+  return refusal_rows(context, context.broker.log().denials(), id,
+                      &denial_details);
 }
 
 operation_result list_metrics::run(const control_context& context) const {
@@ -301,7 +312,7 @@ operation_result list_backlog::run(const operation_context& context) const {
 }
 
 operation_list node_report_operations() {
-  return entries_of<node_status, list_metrics, node_report, list_refusals,
+  return entries_of<node_status, list_metrics, node_report, list_refusals, list_denials,
                     list_alarms, end_alarm, list_hops, list_slow_subscribers,
                     show_top, list_backlog>;
 }

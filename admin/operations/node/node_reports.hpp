@@ -48,6 +48,15 @@ struct list_refusals {
 };
 BOOST_DESCRIBE_STRUCT(list_refusals, (), (id))
 
+/// Returns the latest request of a client that the ACL has denied on the node.
+struct list_denials {
+  static constexpr operation_traits traits{.name = "clients denials",
+                                           .scope = operation_scope::rows};
+  std::string id{};
+  operation_result run(const control_context& context) const;
+};
+BOOST_DESCRIBE_STRUCT(list_denials, (), (id))
+
 struct list_alarms {
   static constexpr operation_traits traits{
     .name = "alarms", .scope = operation_scope::rows, .shares_rows = true};

@@ -4,7 +4,7 @@
 #include "actors/operations/backlogs.hpp"
 #include "actors/operations/operations.hpp"
 #include "actors/shards/reactor.hpp"
-#include "server/monitoring/refused_logins.hpp"
+#include "server/monitoring/log.hpp"
 #include "server/text/json_fields.hpp"
 #include "server/text/table.hpp"
 #include "shard/sink_names.hpp"
@@ -48,7 +48,49 @@ void describe(json::object& row, const actors::client_info& x) {
   row["ip_address"] = x.peer.substr(0, x.peer.rfind(':'));
 }
 
-void add_refusal(entry& to, const server::refused_logins::refusal& x,
+json::value string_or_null(const std::string& text) {
+  return text.empty() ? json::value(nullptr) : json::value(text);
+}
+
+struct refusal_cause {
+  std::string_view name;
+  std::string_view advice;
+};
+
+refusal_cause cause_of(const server::recent_refusals::refusal& x) {
+  using enum protocol::reason_code;
+  switch (protocol::reason_code{x.reason}) {
+  case bad_user_name_or_password:
+  case bad_authentication_method:
+  case not_authorized:
+    return {"credentials",
+            "Check the client's user name, password and certificate"};
+  case banned:
+    return {"banned", "Lift the ban, or wait until it ends"};
+  case use_another_server:
+  case server_unavailable:
+  case server_busy:
+    return {"unavailable",
+            "The client is not at fault. Check the node and its back ends, or "
+            "connect the client to another node"};
+  case quota_exceeded:
+  case connection_rate_exceeded:
+    return {"limit", "Raise the limit, or connect fewer clients"};
+  default:
+    return {"other", "Correct what the client sends in its CONNECT packet"};
+  }
+}
+
+trouble_reason reason_of_denial(const server::recent_refusals::refusal& x) {
+  return {"denied",
+          x.times,
+          x.why + ": " + x.topic,
+          "Correct the client's topic, or add an ACL rule that allows it",
+          static_cast<double>(x.times),
+          denial_details(x)};
+}
+
+void add_refusal(entry& to, const server::recent_refusals::refusal& x,
                  actors::node& of) {
   const auto live = actors::operations(of).client(x.client_id);
   if (live && std::chrono::steady_clock::now() - live->connected_for >= x.at)
@@ -57,10 +99,8 @@ void add_refusal(entry& to, const server::refused_logins::refusal& x,
   if (!x.user_name.empty())
     to.row["username"] = x.user_name;
   to.row["ip_address"] = x.peer.substr(0, x.peer.rfind(':'));
-  to.reasons.push_back({"login", x.times, x.why,
-                        "Check the client's user name, password and "
-                        "certificate, and the list of bans",
-                        static_cast<double>(x.times)});
+  to.reasons.push_back({"login", x.times, x.why, cause_of(x).advice,
+                        static_cast<double>(x.times), refusal_details(x)});
 }
 
 trouble_reason reason_of(const actors::hung_member& x) {
@@ -77,16 +117,29 @@ json::object finished(entry&& x) {
   std::sort(x.reasons.begin(), x.reasons.end(),
             [](const auto& a, const auto& b) { return a.weight > b.weight; });
   json::array reasons;
-  for (const auto& one : x.reasons)
-    reasons.push_back(json::object{{"kind", one.kind},
-                                   {"value", one.value},
-                                   {"text", one.text},
-                                   {"advice", one.advice}});
+  for (auto& one : x.reasons) {
+    one.details.insert({{"kind", one.kind},
+                        {"value", one.value},
+                        {"text", one.text},
+                        {"advice", one.advice}});
+    reasons.push_back(std::move(one.details));
+  }
   x.row["reasons"] = std::move(reasons);
   return std::move(x.row);
 }
 
 } // namespace
+
+json::object refusal_details(const server::recent_refusals::refusal& x) {
+  return {{"authenticator", string_or_null(x.by)}, {"cause", cause_of(x).name}};
+}
+
+json::object denial_details(const server::recent_refusals::refusal& x) {
+  return {{"action", x.is_publish ? "publish" : "subscribe"},
+          {"topic", x.topic},
+          {"source", string_or_null(x.by)},
+          {"rule", string_or_null(x.rule)}};
+}
 
 std::vector<trouble_reason> reasons_of(const actors::client_info& x,
                                        std::size_t queue_max) {
@@ -129,7 +182,7 @@ double weight_of(const json::object& row) {
 }
 
 json::array troubles::find(actors::node& of,
-                           const server::refused_logins& refused,
+                           const server::log_writer& log,
                            std::size_t most) {
   const std::lock_guard lock(mutex_);
   const auto now = std::chrono::steady_clock::now();
@@ -208,8 +261,10 @@ json::array troubles::find(actors::node& of,
          "unstable",
          1e6});
   });
-  for (const auto& x : refused.latest(now))
+  for (const auto& x : log.refusals().latest(now))
     add_refusal(known(x.client_id), x, of);
+  for (const auto& x : log.denials().latest(now))
+    described(x.client_id).reasons.push_back(reason_of_denial(x));
   std::vector<entry> rows;
   for (auto& [client, x] : all)
     if (!x.reasons.empty())

@@ -1,8 +1,8 @@
-#include "server/monitoring/refused_logins.hpp"
+#include "server/monitoring/recent_refusals.hpp"
 
 namespace troupe::server {
 
-void refused_logins::add(refusal x) {
+void recent_refusals::add(refusal x) {
   const std::lock_guard lock(mutex_);
   if (const auto known = by_client_.extract(x.client_id)) {
     const auto before = known.mapped();
@@ -17,8 +17,8 @@ void refused_logins::add(refusal x) {
   by_client_.emplace(all_.front().client_id, all_.begin());
 }
 
-std::vector<refused_logins::refusal>
-refused_logins::latest(time_point now) const {
+std::vector<recent_refusals::refusal>
+recent_refusals::latest(time_point now) const {
   const std::lock_guard lock(mutex_);
   std::vector<refusal> found;
   for (const auto& x : all_)

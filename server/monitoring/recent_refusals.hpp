@@ -1,5 +1,5 @@
 #pragma once
-// Clients whose CONNECT was refused of late.
+// Clients whose logins or requests were refused of late.
 
 #include <chrono>
 #include <cstdint>
@@ -14,7 +14,7 @@ namespace troupe::server {
 
 /// Bounded, since strangers choose the names: the client that was refused
 /// longest ago makes room. Thread-safe.
-class refused_logins {
+class recent_refusals {
 public:
   using time_point = std::chrono::steady_clock::time_point;
   static constexpr std::size_t clients_max = 200;
@@ -29,7 +29,12 @@ public:
     std::string why;
     time_point at;
     std::uint64_t times = 1;
-    std::string authenticator{}; ///< empty: no authenticator refused it
+    std::string by{};        ///< the authenticator or ACL source; may be empty
+    std::uint8_t reason = 0; ///< the Reason Code of a CONNACK; 0: none
+    // Of a request that the ACL has denied:
+    bool is_publish = false;
+    std::string topic{};
+    std::string rule{};
   };
 
   void add(refusal x);
