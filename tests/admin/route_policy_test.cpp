@@ -85,6 +85,7 @@ cluster_operations read lookups lenient
   GET /nodes/{node}/stats
 connections change changes
   DELETE /banned DELETE /mqtt/retainer/messages POST /streams PUT DELETE /stream/{name}
+  POST /clients/{clientid}/disconnect POST DELETE /groups/{group}
 connections change changes redacted lenient
   DELETE /clients/{clientid}/authorization/cache
 connections change changes lenient

@@ -410,6 +410,13 @@ api_result kick_client(api_server& api, const api_request& request) {
                     no_client);
 }
 
+api_result disconnect_client(api_server& api, const api_request& request) {
+  return no_content(
+    api.run(request, ops::disconnect_client{.id = request.parameter("clientid"),
+                                            .tenant = request.who.tenant}),
+    no_client);
+}
+
 api_result kick_clients(api_server& api, const api_request& request) {
   for (const auto& id : request.body.as_array())
     if (const auto ended =
@@ -487,6 +494,9 @@ constexpr api_outcome one[] = {
 constexpr api_outcome kicked[] = {
   {204, "The client was disconnected, and its session has ended"},
   {404, "The client is not connected and has no session"}};
+constexpr api_outcome disconnected[] = {
+  {204, "The client was disconnected, and its session stays until it expires"},
+  {404, "The client is not connected"}};
 constexpr api_outcome kicked_all[] = {
   {204, "The clients were disconnected, and their sessions have ended"}};
 
@@ -546,6 +556,13 @@ constexpr api_call calls[] = {
    .outcomes = kicked,
    .tenants = api_tenancy::by_owner,
    .strictness = api_strictness::lenient},
+  {.method = api_method::post,
+   .path = "/clients/{clientid}/disconnect",
+   .summary = "Disconnect a client and keep its session",
+   .access = api_access::change,
+   .answer = &disconnect_client,
+   .outcomes = disconnected,
+   .tenants = api_tenancy::by_owner},
   {.method = api_method::post,
    .path = "/clients/kickout/bulk",
    .summary = "Disconnect several clients and end their sessions",

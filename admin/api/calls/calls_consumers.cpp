@@ -167,6 +167,29 @@ std::optional<api_result> create_group(api_server& api, api_request& request) {
   return std::nullopt;
 }
 
+api_result invalid_group() {
+  return api_result::failure(
+    400, "BAD_REQUEST",
+    "the group name must not contain /, + or #, and "
+    "topic has to be a topic filter such as orders/#");
+}
+
+api_result declare_shared_group(api_server& api, const api_request& request) {
+  const auto& name = request.parameter("group");
+  const auto filter = server::text_in(request.body.as_object(), "topic");
+  if (!is_valid_group(name, filter) || filter.starts_with("$share/"))
+    return invalid_group();
+  return no_content(api.run(request, ops::declare_group{name, filter}));
+}
+
+api_result delete_shared_group(api_server& api, const api_request& request) {
+  const auto& name = request.parameter("group");
+  const auto& filter = request.parameter("topic");
+  if (!is_valid_group(name, filter))
+    return invalid_group();
+  return no_content(api.run(request, ops::undeclare_group{name, filter}));
+}
+
 void fetch_from_group(api_server& api, api_request&& request,
                       const group_consumers::order& order,
                       const http_reply& to) {
@@ -185,13 +208,8 @@ void fetch_messages(api_server& api, api_request&& request,
   const auto topic = server::text_in(body, "topic");
   const auto group = group_of(api, request);
   if (!is_valid_group(request.parameter("group"), topic)
-      || !is_valid_group(group.name, group.filter)) {
-    to(to_http(
-      api_result::failure(400, "BAD_REQUEST",
-                          "the group name must not contain /, + or #, and "
-                          "topic has to be a topic filter such as orders/#")));
-    return;
-  }
+      || !is_valid_group(group.name, group.filter))
+    return to(to_http(invalid_group()));
   // The group would store the messages of all tenants, and could fill their
   // share of the disk.
   if (!group.tenant.empty() && !filter_of_all_devices(topic).empty())
@@ -283,7 +301,30 @@ constexpr api_outcome settled[] = {
    "The request was applied to all messages except those listed as unknown",
    object(unknown_fields)}};
 
+constexpr auto filter_only = std::span{fetch_fields}.first(1);
+constexpr api_field declaration = object(filter_only);
+constexpr api_outcome declared_outcomes[] = {
+  {204, "The group's messages are kept even while it has no members"},
+  fetched[1]};
+constexpr api_outcome deleted_outcomes[] = {
+  {204, "The group is not declared any more. Unless it has members, its messages are deleted"},
+  fetched[1]};
+
 constexpr api_call calls[] = {
+  {.method = api_method::post,
+   .path = "/groups/{group}",
+   .summary = "Declare a shared group",
+   .access = api_access::change,
+   .answer = &declare_shared_group,
+   .outcomes = declared_outcomes,
+   .body = &declaration},
+  {.method = api_method::del,
+   .path = "/groups/{group}",
+   .summary = "Delete a declared shared group",
+   .access = api_access::change,
+   .answer = &delete_shared_group,
+   .parameters = filter_only,
+   .outcomes = deleted_outcomes},
   {.method = api_method::post,
    .path = "/groups/{group}/fetch",
    .summary = "Fetch messages of a shared group, and create the group if it "
