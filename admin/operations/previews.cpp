@@ -227,8 +227,10 @@ void dead_letters(impact& to) {
     }));
   const auto& meta = page["meta"].as_object();
   const bool has_more = count == rows.size() && meta.at("hasnext") == true;
-  add_shared(to, "dead_letters", last ? count : number_in(meta, "count"),
-             last && has_more ? at_least : exact);
+  if (!last || *last >= number_in(meta, "newest_id"))
+    add_shared(to, "dead_letters", number_in(meta, "count"), exact);
+  else
+    add_shared(to, "dead_letters", count, has_more ? at_least : exact);
 }
 
 /// A group keeps its messages while it has members.

@@ -11,6 +11,8 @@ namespace dead_letter_routes {
 
 constexpr auto id_max = std::numeric_limits<std::int64_t>::max();
 
+constexpr api_field newest_id_field =
+  integer("newest_id", "The id of the last dead letter. As up_to, it spares later ones").must();
 constexpr api_field queue_fields[] = {
   text("queue",
        "The id of an action, `source:` or `held:` and the id of a source, "
@@ -18,6 +20,7 @@ constexpr api_field queue_fields[] = {
     .must(),
   integer("count", "The number of dead letters").must(),
   integer("bytes", "Their size").must(),
+  newest_id_field,
   text("oldest_at", "When the first one was stored").must(),
   text("newest_at", "When the last one was stored").must(),
 };
@@ -51,6 +54,7 @@ constexpr api_field meta_fields[] = {
   integer("count", "The number of dead letters in the queue").must(),
   boolean("hasnext", "Whether there is another page").must(),
   integer("cursor", "The value of `after` for the next page").must(),
+  newest_id_field,
 };
 constexpr api_field letter_page_fields[] = {
   object("data", "The dead letters, oldest first", letter_fields).many().must(),

@@ -91,6 +91,7 @@ list_dead_letter_queues::run(const control_context& context) const {
       json::object{{"queue", queue.name},
                    {"count", queue.count},
                    {"bytes", queue.bytes},
+                   {"newest_id", queue.newest_id},
                    {"oldest_at", actors::utc_of(queue.oldest_ms)},
                    {"newest_at", actors::utc_of(queue.newest_ms)}});
   json::object reply{
@@ -128,7 +129,7 @@ list_dead_letters::run(const operation_context& context) const {
   json::object reply;
   reply["data"] = std::move(rows);
   reply["meta"] = json::object{
-    {"count", stats.count}, {"hasnext", has_next}, {"cursor", cursor}};
+    {"count", stats.count}, {"hasnext", has_next}, {"cursor", cursor}, {"newest_id", stats.newest_id}};
   return json::value(std::move(reply));
 }
 

@@ -247,7 +247,6 @@ private:
     auto again = *sources_[next_].letter;
     const auto item = records_[next_].at.item;
     again.first_item = again.last_item = item;
-    again.reason = answer.reason;
     if (store_again(std::move(again), answer.reason))
       pass_next();
   }
@@ -257,7 +256,7 @@ private:
       finish(*source.letter);
   }
 
-  /// Keeps a letter that cannot be sent at all, with its original reason.
+  /// Keeps a letter that cannot be sent at all.
   void keep(const dead_letter& letter, const std::string& why) {
     if (store_again(letter, why))
       finish(letter);
@@ -266,6 +265,7 @@ private:
   /// The size limit does not apply, or a full store could not be replayed.
   bool store_again(dead_letter letter, const std::string& why) {
     letter.failed_ms = port_.wall_ms();
+    letter.reason = why;
     // After an interruption an SQL target's cursor may pass over the original,
     // so the copy must not count as its duplicate.
     if (!letter.key.empty())
