@@ -242,7 +242,9 @@ void shared_settings::reloaded(config::settings configured,
 }
 
 json::object shared_settings::state() const {
+  const auto pending = wanted_.differences(in_force_);
   return {{"revision", revision_},
+          {"pending", json::array(pending.begin(), pending.end())},
           {"problems", json::array(problems_.begin(), problems_.end())}};
 }
 

@@ -118,10 +118,44 @@ json::array disabled_listeners(server::broker& of) {
   return rows;
 }
 
+/// Of `tcp:default`. Empty: no configuration could have this listener.
+std::string section_of(const std::string& id) {
+  const auto colon = id.find(':');
+  const auto type = id.substr(0, colon);
+  const auto name = colon == id.npos ? "" : id.substr(colon + 1);
+  const bool valid = std::ranges::count(config::listener_kinds, type) != 0
+                     && config::is_listener_name(name);
+  return valid ? "listeners." + type + '.' + name : "";
+}
+
+/// A node does not know a listener of the whole cluster that it could not open.
+void add_unopened(api_server& api, node_rows& said) {
+  const auto changes = server::stored_settings(api.node())
+                         .find({})
+                         .value_or(server::changed_settings{})
+                         .sections();
+  auto nodes = node_names(api);
+  for (const auto& silent : said.missing)
+    std::erase(nodes, server::text_in(silent.as_object(), "node"));
+  for (const auto& [id, rows] : grouped(said.rows, "id")) {
+    if (!changes.contains(section_of(id)))
+      continue;
+    const auto known = grouped(rows, "node");
+    for (const auto& node : nodes)
+      if (!known.contains(node)) {
+        auto& row = said.rows.emplace_back(rows.front()).as_object();
+        row["node"] = node;
+        row["running"] = false;
+        row["current_connections"] = 0;
+      }
+  }
+}
+
 node_rows all_listeners(api_server& api, const api_request& request) {
   auto said = ask_all(api, request, ops::list_listeners{});
   for (auto& x : api.on_control(disabled_listeners))
     said.rows.push_back(std::move(x));
+  add_unopened(api, said);
   return said;
 }
 
@@ -155,16 +189,6 @@ api_result no_such_listener() {
   return api_result::failure(
     404, no_listener,
     "there is no such listener; GET /listeners lists all listeners");
-}
-
-/// Of `tcp:default`. Empty: no configuration could have this listener.
-std::string section_of(const std::string& id) {
-  const auto colon = id.find(':');
-  const auto type = id.substr(0, colon);
-  const auto name = colon == id.npos ? "" : id.substr(colon + 1);
-  const bool valid = std::ranges::count(config::listener_kinds, type) != 0
-                     && config::is_listener_name(name);
-  return valid ? "listeners." + type + '.' + name : "";
 }
 
 api_result describe(api_server& api, const api_request& request,

@@ -75,21 +75,32 @@ base::result<void> check_on_others(operation_runner& runner,
 
 /// Only opening a listener shows whether it can be opened.
 base::result<void> try_listeners(server::broker& broker,
-                                 const server::changed_settings& all) {
-  auto& shared = broker.api_settings();
+                                 const server::changed_settings& all,
+                                 const std::vector<std::string>& sections) {
   if (std::ranges::none_of(
-        all.differences(shared.applied()),
-        [](const auto& x) { return x.starts_with("listeners."); }))
+        sections, [](const auto& x) { return x.starts_with("listeners."); }))
     return {};
   const actors::node::closed_doors closed{broker.node()};
-  return refuse_for(shared.attempt(all));
+  return refuse_for(broker.api_settings().attempt(all));
+}
+
+/// A listener that a node cannot open holds up no other section. A node of
+/// release 0.11 does not say which sections are held up.
+bool holds_up(const json::object& state,
+              const std::vector<std::string>& sections) {
+  return !state.contains("pending") || sections.empty()
+         || std::ranges::any_of(server::texts_in(state, "pending"),
+                                [&](const auto& x) {
+                                  return std::ranges::contains(sections, x);
+                                });
 }
 
 /// A node that is away or slow takes the record when it has caught up.
+/// @param sections  those that have changed
 /// @returns the names of such nodes.
 operation_result wait_for_nodes(operation_runner& runner,
                                 const std::string& caller,
-                                std::uint64_t revision) {
+                                std::uint64_t revision, const std::vector<std::string>& sections) {
   const auto until = std::chrono::steady_clock::now() + 5s;
   const auto is_behind = [revision](const node_reply& x) {
     return x.result
@@ -108,7 +119,7 @@ operation_result wait_for_nodes(operation_runner& runner,
   for (const auto& reply : replies)
     if (!reply.result || is_behind(reply))
       missing.emplace_back(reply.node);
-    else
+    else if (holds_up(reply.result->at(0).as_object(), sections))
       add_problems(problems, reply, reply.result->at(0).at("problems"));
   if (problems.empty())
     return json::value(std::move(missing));
@@ -129,14 +140,16 @@ operation_result change_settings(operation_runner& runner,
   const auto table = server::stored_settings(runner.node());
   std::uint64_t revision = 0;
   auto all = table.find({}, &revision).value_or(server::changed_settings{});
+  const auto before = all;
   auto changes = runner.on_control(
     [&](server::broker& broker) { return edit_here(broker, edit, all); });
   if (!changes)
     return changes;
+  const auto sections = all.differences(before);
   auto checked = check_on_others(runner, caller, all);
   if (checked)
     checked = runner.on_control(
-      [&](server::broker& broker) { return try_listeners(broker, all); });
+      [&](server::broker& broker) { return try_listeners(broker, all, sections); });
   if (!checked)
     return checked.error();
   if (const auto stored = table.put({}, all, revision, &revision); !stored) {
@@ -149,7 +162,7 @@ operation_result change_settings(operation_runner& runner,
                        "when a majority of "
                        "the nodes is available again");
   }
-  auto missing = wait_for_nodes(runner, caller, revision);
+  auto missing = wait_for_nodes(runner, caller, revision, sections);
   if (!missing)
     return missing;
   auto reply = changes->as_object();
