@@ -14,9 +14,12 @@
 #include "admin/operations/jobs/jobs.hpp"
 #include "base/secrets.hpp"
 #include "devices/events.hpp"
+#include "devices/job_controller.hpp"
 #include "devices/job_selection.hpp"
+#include "server/text/json_fields.hpp"
 
 #include <algorithm>
+#include <ranges>
 
 namespace troupe::admin::ops {
 
@@ -31,6 +34,7 @@ struct target_preview {
   std::uint64_t count = 0;
   std::uint64_t outside_stages = 0;
   device_search::page found{};
+  std::vector<std::uint64_t> stage_sizes{}; ///< only for `by_stage`
 };
 
 base::result<devices::job> previewed_job(actors::shared_state& node,
@@ -77,6 +81,54 @@ base::result<device_search::page> search_target(actors::shared_state& node,
                       reads_all ? previewed_matches_max : request.limit);
 }
 
+/// The executions that a stored job has, by stage.
+base::result<std::vector<std::uint64_t>>
+count_executions(const actors::device_store& store,
+                 const devices::job& subject) {
+  devices::job_survey survey{subject};
+  for (const auto& progress : store.progress(subject.id)) {
+    if (!progress)
+      return progress.error();
+    survey.add(*progress);
+  }
+  std::vector<std::uint64_t> sizes;
+  for (const auto& stage : survey.stages())
+    sizes.push_back(stage.total());
+  return sizes;
+}
+
+/// Adds each of the found devices to its stage, unless it has an execution.
+base::result<void> count_unqueued(const actors::device_store& store,
+                                  const devices::job& subject, bool is_stored,
+                                  const devices::stage_finder& stages,
+                                  target_preview& preview) {
+  constexpr std::size_t names_max = 1'000;
+  for (const auto part : preview.found.rows | std::views::chunk(names_max)) {
+    std::vector<std::string> names;
+    for (const auto& row : part)
+      names.push_back(row.name);
+    using executions = std::vector<std::optional<devices::execution>>;
+    const auto existing = is_stored ? store.find_executions(names, subject.id)
+                                    : base::result<executions>{executions(names.size())};
+    if (!existing)
+      return existing.error();
+    for (const auto& [row, execution] : std::views::zip(part, *existing))
+      if (const auto stage = stages.find(row.name, row.settings.group);
+          stage && !execution)
+        ++preview.stage_sizes.at(*stage);
+  }
+  return {};
+}
+
+/// The smallest percentage that selects one of the devices.
+json::value least_percent(const devices::job& subject,
+                          const std::vector<devices::device>& rows) {
+  auto share = devices::whole_share;
+  for (const auto& row : rows)
+    share = std::min(share, devices::rollout_rank(subject.id, row.name) + 1);
+  return server::number_of(share / 100.0);
+}
+
 base::result<target_preview> preview_target(actors::shared_state& node,
                                             const devices::job& subject,
                                             const preview_job& request) {
@@ -84,13 +136,21 @@ base::result<target_preview> preview_target(actors::shared_state& node,
                                        return node.devices->catalog.subtree(id);
                                      }};
   const bool reads_all =
-    !subject.target.where.empty() || !stages.covers_target();
+    request.by_stage || !subject.target.where.empty() || !stages.covers_target();
+  const actors::device_store store{node};
+  const bool is_stored = !request.id.empty();
+  target_preview preview{.stage_sizes = std::vector<std::uint64_t>(subject.stages.size())};
+  // A device that is queued during the search is then not counted twice.
+  if (request.by_stage && is_stored && request.cursor.empty()) {
+    auto queued = count_executions(store, subject);
+    if (!queued)
+      return queued.error();
+    preview.stage_sizes = std::move(*queued);
+  }
   auto page = search_target(node, subject, request, reads_all);
   if (!page)
     return page.error();
-  const actors::device_store store{node};
   const auto& names = subject.target.names;
-  target_preview preview;
   auto& rows = preview.found.rows;
   if (request.cursor.empty() && !names.empty()) {
     auto asked = names;
@@ -114,6 +174,9 @@ base::result<target_preview> preview_target(actors::shared_state& node,
       });
     preview.count = rows.size();
     preview.found.next = std::move(page->next);
+    if (request.by_stage)
+      if (const auto counted = count_unqueued(store, subject, is_stored, stages, preview); !counted)
+        return counted.error();
     return preview;
   }
   const auto count = actors::count_target(node, store, subject);
@@ -148,6 +211,10 @@ operation_result preview_job::run(const operation_context& context) const {
   json::object reply;
   reply["count"] = preview->count;
   reply["outside_stages"] = preview->outside_stages;
+  if (by_stage) {
+    reply["stage_sizes"] = json::value_from(preview->stage_sizes);
+    reply["least_percent"] = least_percent(*subject, preview->found.rows);
+  }
   reply["max_devices_without_approval"] =
     field_codec::encode(actors::approval_limit(node.records, subject->tenant));
   reply["data"] = std::move(rows);

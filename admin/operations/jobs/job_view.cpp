@@ -99,6 +99,8 @@ json::array stages(const actors::device_catalog& catalog,
         paths.push_back(group_path(catalog, id));
     }
     fields["counts"] = counts(survey.stages()[i]);
+    if (i < subject.approval.stage_sizes.size())
+      fields["devices"] = subject.approval.stage_sizes[i];
     items.emplace_back(std::move(fields));
   }
   return items;
@@ -211,6 +213,7 @@ json::object job_viewer::view(const devices::job& subject, job_detail detail) {
   fields["namespace"] = subject.tenant;
   fields["description"] = subject.description;
   fields["status"] = devices::shown_status(subject);
+  fields["paused"] = subject.state == devices::job_state::paused;
   fields["reason"] = nullptr;
   if (const auto reason = devices::shown_reason(subject); !reason.empty())
     fields["reason"] = reason;

@@ -36,10 +36,11 @@ struct preview_job {
   std::string cursor{};
   std::size_t limit = 20;
   bool sees_shadows = true;
+  bool by_stage = false; ///< also counts each stage, which reads every device
   operation_result run(const operation_context& context) const;
 };
 BOOST_DESCRIBE_STRUCT(preview_job, (),
-                      (id, text, original, tenant, cursor, limit, sees_shadows))
+                      (id, text, original, tenant, cursor, limit, sees_shadows, by_stage))
 
 struct approve_job {
   static constexpr operation_traits traits{
