@@ -1,5 +1,6 @@
 #include "actors/devices/file_writer.hpp"
 
+#include "base/features/registry.hpp"
 #include "actors/devices/device_store.hpp"
 #include "actors/devices/file_store.hpp"
 #include "actors/devices/scoped_records.hpp"

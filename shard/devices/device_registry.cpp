@@ -1,6 +1,7 @@
 #include "shard/devices/device_registry.hpp"
 
 #include "base/replayed_features.hpp"
+#include "base/features/registry.hpp"
 #include "devices/rotation.hpp"
 #include "devices/timeline_events.hpp"
 #include "devices/topics.hpp"
@@ -94,6 +95,9 @@ void device_registry::update(const devices::device& before,
     after.login_version = ++rows_.change_totals().last_number;
     disconnect(before);
   }
+  if ((!before.settings.enabled || !settings.enabled)
+      && context_.has(base::features::only_enabled_missing))
+    reset_missing(after, now);
   if (before.settings.tenant != settings.tenant) {
     // The new tenant must not see the old one's job documents and events.
     executions_.remove_all(after, now);
@@ -125,6 +129,16 @@ device_registry::apply(const devices::device_deletion& deletion,
   publisher_.publish_event(devices::device_event::changed, *device, now,
                            "deleted");
   return devices::outcome::done;
+}
+
+void device_registry::reset_missing(devices::device& subject,
+                                    time_point now) const {
+  auto& presence = subject.presence;
+  const std::int64_t after_s = kinds_.find(subject.settings.kind).missing_after_s;
+  const bool is_expected = subject.settings.enabled && after_s != 0
+    && presence.status == devices::presence_status::offline;
+  presence.missing = false;
+  presence.timer_at_ms = is_expected ? rows_.stored_ms(now) + after_s * 1'000 : 0;
 }
 
 void device_registry::disconnect(const devices::device& subject) {

@@ -1,5 +1,6 @@
 #include "shard/devices/presence_tracker.hpp"
 
+#include "base/features/registry.hpp"
 #include "devices/rotation.hpp"
 #include "devices/timeline_events.hpp"
 #include "shard/rules.hpp"
@@ -191,7 +192,8 @@ void presence_tracker::time_passed(const timer_key& due, time_point now) {
   after.presence.timer_at_ms = 0;
   // The kind may have lost its limit since the timer was set.
   after.presence.missing =
-    kinds_.find(after.settings.kind).missing_after_s != 0;
+    kinds_.find(after.settings.kind).missing_after_s != 0
+    && (after.settings.enabled || !context_.has(base::features::only_enabled_missing));
   if (after.presence.missing)
     timeline_.add(after, {.kind = devices::timeline_kind::missing}, now);
   table_.replace(&*before, &after);
