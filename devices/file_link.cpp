@@ -1,6 +1,10 @@
 #include "devices/file_link.hpp"
 
 #include "base/secrets.hpp"
+#include "net/drivers/url.hpp"
+#include "protocol/safe_text.hpp"
+
+#include <boost/url/pct_string_view.hpp>
 
 #include <algorithm>
 #include <charconv>
@@ -31,16 +35,11 @@ std::string_view file_url_parameter(std::string_view query,
   return {};
 }
 
-/// Some HTTP clients escape the `:` and `@` in a device's name.
-std::string unescaped_device(std::string_view text) {
-  std::string plain;
-  while (!text.empty()) {
-    const bool is_colon = text.starts_with("%3A") || text.starts_with("%3a");
-    const bool is_at = text.starts_with("%40");
-    plain += is_colon ? ':' : is_at ? '@' : text.front();
-    text.remove_prefix(is_colon || is_at ? 3 : 1);
-  }
-  return plain;
+/// Some HTTP clients also escape the `:` and `@` in a device's name.
+/// @returns an empty text if an escape is malformed.
+std::string unescaped_part(std::string_view text) {
+  const auto escaped = boost::urls::make_pct_string_view(text);
+  return escaped ? escaped->decode() : std::string{};
 }
 
 } // namespace
@@ -49,7 +48,7 @@ std::string signed_url(std::string_view base_url, const file_link& file,
                        std::string_view device, std::int64_t expires_at_s) {
   return std::string{base_url}
     .append(file_url_folder)
-    .append(file.name)
+    .append(net::drivers::percent_encoded(file.name))
     .append("?device=")
     .append(device)
     .append("&expires=")
@@ -66,8 +65,8 @@ std::optional<file_url_claim> parse_signed_url(std::string_view target) {
   const auto query = target.substr(mark + 1);
   const auto name_at = path.rfind('/') + 1;
   file_url_claim claim{
-    .name = std::string{path.substr(name_at)},
-    .device = unescaped_device(file_url_parameter(query, "device")),
+    .name = unescaped_part(path.substr(name_at)),
+    .device = unescaped_part(file_url_parameter(query, "device")),
     .signature = std::string{file_url_parameter(query, "signature")}};
   const auto expires = file_url_parameter(query, "expires");
   const auto* end = expires.data() + expires.size();
@@ -86,14 +85,20 @@ bool is_signed(const file_url_claim& claim, const file_link& file) {
            file_url_signature(file, claim.device, claim.expires_at_s));
 }
 
-bool is_file_name(std::string_view name) noexcept {
+bool is_file_name(std::string_view name) {
   constexpr std::size_t size_max = 128;
   return !name.empty() && name.size() <= size_max && name.front() != '.'
-         && std::all_of(name.begin(), name.end(), [](char c) {
+         && protocol::printable(name) == name && std::all_of(name.begin(), name.end(), [](char c) {
               return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z')
                      || (c >= '0' && c <= '9') || c == '.' || c == '_'
-                     || c == '-';
+                     || c == '-' || static_cast<unsigned char>(c) >= 0x80;
             });
+}
+
+std::string attachment_named(std::string_view name) {
+  const auto encoded = net::drivers::percent_encoded(name);
+  return encoded == name ? "attachment; filename=\"" + encoded + '"'
+                         : "attachment; filename*=UTF-8''" + encoded;
 }
 
 } // namespace troupe::devices

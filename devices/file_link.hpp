@@ -42,9 +42,11 @@ bool is_signed(const file_url_claim& claim, const file_link& file);
 
 /// Completes an error message about a name that `is_file_name` refuses.
 inline constexpr std::string_view file_name_help =
-  "a file's name has 1 to 128 ASCII letters, digits, '.', '_' or '-', and "
+  "a file's name has up to 128 bytes of letters in any script, digits, '.', '_' or '-', and "
   "does not begin with '.'";
-/// A valid name needs no escaping in a URL, a header or a JSON string.
-bool is_file_name(std::string_view name) noexcept;
+/// A valid name needs no escaping in a JSON string.
+bool is_file_name(std::string_view name);
+/// The value of the header `Content-Disposition` for a file (RFC 6266).
+std::string attachment_named(std::string_view name);
 
 } // namespace troupe::devices

@@ -131,6 +131,9 @@ base::result<void> file_writer::begin() {
       base::error_kind::invalid,
       '"' + protocol::printable(protocol::shortened(request_.name, 128))
         + "\" is not valid: " + std::string{devices::file_name_help}};
+  if (std::ranges::any_of(request_.name, [](unsigned char c) { return c >= 0x80; }))
+    if (auto usable = require_feature(node_, base::features::unicode_file_names); !usable)
+      return usable;
   if (request_.size == std::uint64_t{0})
     return empty_file_error();
   measure_others();

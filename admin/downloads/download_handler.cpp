@@ -143,7 +143,7 @@ http_answer download_handler::response_for(const transfer_ptr& download) {
     .headers = {{"Accept-Ranges", "bytes"},
                 {"ETag", entity_tag_of(file)},
                 {"Content-Disposition",
-                 "attachment; filename=\"" + file.link.name + '"'},
+                 devices::attachment_named(file.link.name)},
                 {"X-Content-Type-Options", "nosniff"}},
     .parts_size = range.size};
   response.next_part = [this, download](const http_part_callback& done) {

@@ -75,12 +75,22 @@ BOOST_AUTO_TEST_CASE(a_url_survives_proxies_and_escaping_clients) {
   BOOST_TEST(devices::is_signed(*claim, file));
 }
 
-BOOST_AUTO_TEST_CASE(a_name_needs_no_escaping) {
+BOOST_AUTO_TEST_CASE(a_name_needs_no_escaping_in_json) {
   BOOST_TEST(devices::is_file_name("ATM_2.4-rc1.bin"));
   BOOST_TEST(devices::is_file_name(std::string(128, 'a')));
   BOOST_TEST(!devices::is_file_name(std::string(129, 'a')));
-  for (const auto* name : {"", "..", ".a", "a/b", "a b", "a\"", "a}", "a\r\n"})
+  for (const auto* name : {"", "..", ".a", "a/b", "a b", "a\"", "a}", "a\r\n", "a\xE8", "a\u202E"})
     BOOST_TEST(!devices::is_file_name(name), name);
+}
+
+BOOST_AUTO_TEST_CASE(a_chinese_name_is_escaped_in_urls_and_headers) {
+  const devices::file_link file{"固件.bin", "id", "key"};
+  const auto url = devices::signed_url("", file, "atm-1", 7);
+  BOOST_TEST(url.starts_with("/files/%E5%9B%BA%E4%BB%B6.bin?"));
+  const auto claim = devices::parse_signed_url(url);
+  BOOST_TEST((claim && devices::is_signed(*claim, file)));
+  BOOST_TEST(devices::attachment_named(file.name)
+             == "attachment; filename*=UTF-8''%E5%9B%BA%E4%BB%B6.bin");
 }
 
 BOOST_AUTO_TEST_CASE(ranges_follow_rfc_9110) {

@@ -66,7 +66,7 @@ api_result download(api_server& api, const api_request& request,
     },
     file->size);
   response.headers.emplace_back("Content-Disposition",
-                                "attachment; filename=\"" + name + '"');
+                                devices::attachment_named(name));
   response.headers.emplace_back("X-Content-Type-Options", "nosniff");
   return response;
 }

@@ -7,6 +7,7 @@
 #include "devices/rotation.hpp"
 #include "devices/topics.hpp"
 #include "protocol/hash.hpp"
+#include "protocol/topic.hpp"
 
 #include <boost/algorithm/string/predicate.hpp>
 
@@ -48,11 +49,20 @@ std::string unknown_columns_warning(const std::vector<std::string>& titles) {
 
 /// With a wrong separator, the cell of the name has the whole row, including
 /// its secret. Viewers can read reports.
+/// The name therefore ends before any punctuation, also a full-width comma.
 std::string reportable_name(std::string_view cell) {
+  constexpr std::size_t size_max = 128;
   std::size_t size = 0;
-  while (size < cell.size()
-         && devices::is_device_name(cell.substr(0, size + 1)))
-    ++size;
+  while (size < std::min(cell.size(), size_max)) {
+    const auto lead = static_cast<unsigned char>(cell[size]);
+    const bool is_han = lead >= 0xE4 && lead <= 0xE9;      // U+4000 to U+9FFF
+    const bool is_accented = lead >= 0xC3 && lead <= 0xC9; // U+00C0 to U+027F
+    const auto next = cell.substr(size, is_han ? 3 : is_accented ? 2 : 1);
+    if (is_han || is_accented ? !protocol::is_valid_utf8(next)
+                              : !devices::is_device_name('a' + std::string{next}))
+      break;
+    size += next.size();
+  }
   return std::string{cell.substr(0, size)};
 }
 
