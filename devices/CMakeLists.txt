@@ -1,5 +1,6 @@
 # troupe::net has the compiled part of Boost.JSON.
 troupe_library(devices DEPENDS troupe::protocol troupe::base troupe::net)
+target_link_libraries(troupe_devices PRIVATE Boost::url)
 troupe_precompile(troupe_devices library)
 troupe_batch(troupe_devices file_digest.cpp file_link.cpp file_record.cpp topics.cpp
   requests.cpp receipt.cpp fleet_summary.cpp renewal.cpp rotation.cpp

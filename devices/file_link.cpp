@@ -1,10 +1,11 @@
 #include "devices/file_link.hpp"
 
 #include "base/secrets.hpp"
-#include "net/drivers/url.hpp"
 #include "protocol/safe_text.hpp"
 
+#include <boost/url/encode.hpp>
 #include <boost/url/pct_string_view.hpp>
+#include <boost/url/rfc/unreserved_chars.hpp>
 
 #include <algorithm>
 #include <charconv>
@@ -35,6 +36,10 @@ std::string_view file_url_parameter(std::string_view query,
   return {};
 }
 
+std::string escaped_part(std::string_view text) {
+  return boost::urls::encode(text, boost::urls::unreserved_chars);
+}
+
 /// Some HTTP clients also escape the `:` and `@` in a device's name.
 /// @returns an empty text if an escape is malformed.
 std::string unescaped_part(std::string_view text) {
@@ -48,7 +53,7 @@ std::string signed_url(std::string_view base_url, const file_link& file,
                        std::string_view device, std::int64_t expires_at_s) {
   return std::string{base_url}
     .append(file_url_folder)
-    .append(net::drivers::percent_encoded(file.name))
+    .append(escaped_part(file.name))
     .append("?device=")
     .append(device)
     .append("&expires=")
@@ -88,7 +93,8 @@ bool is_signed(const file_url_claim& claim, const file_link& file) {
 bool is_file_name(std::string_view name) {
   constexpr std::size_t size_max = 128;
   return !name.empty() && name.size() <= size_max && name.front() != '.'
-         && protocol::printable(name) == name && std::all_of(name.begin(), name.end(), [](char c) {
+         && protocol::printable(name) == name
+         && std::all_of(name.begin(), name.end(), [](char c) {
               return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z')
                      || (c >= '0' && c <= '9') || c == '.' || c == '_'
                      || c == '-' || static_cast<unsigned char>(c) >= 0x80;
@@ -96,7 +102,7 @@ bool is_file_name(std::string_view name) {
 }
 
 std::string attachment_named(std::string_view name) {
-  const auto encoded = net::drivers::percent_encoded(name);
+  const auto encoded = escaped_part(name);
   return encoded == name ? "attachment; filename=\"" + encoded + '"'
                          : "attachment; filename*=UTF-8''" + encoded;
 }

@@ -42,7 +42,8 @@ bool is_signed(const file_url_claim& claim, const file_link& file);
 
 /// Completes an error message about a name that `is_file_name` refuses.
 inline constexpr std::string_view file_name_help =
-  "a file's name has up to 128 bytes of letters in any script, digits, '.', '_' or '-', and "
+  "a file's name has up to 128 bytes of letters in any script, digits, '.', "
+  "'_' or '-', and "
   "does not begin with '.'";
 /// A valid name needs no escaping in a JSON string.
 bool is_file_name(std::string_view name);

@@ -262,9 +262,11 @@ void unsubscribed(const client_link& client, std::string_view filter,
 // ---- packets and messages --------------------------------------------------
 
 void authorized(const client_view& view, const auth::request& what,
-                auth::decision answer, std::string_view by, std::string_view earlier_by) {
+                auth::decision answer, std::string_view by,
+                std::string_view earlier_by) {
   if (view.on.tracing())
-    trace_decision(view.on, view.identity(), what, answer, by.empty() ? earlier_by : by);
+    trace_decision(view.on, view.identity(), what, answer,
+                   by.empty() ? earlier_by : by);
   if (view.on.rules_want(rule_event::authorization))
     report_authorization(view.on, view.identity(), what, answer, by);
 }

@@ -48,7 +48,6 @@ struct client_view {
 /// Writes a log line that names the client.
 void log_client(reactor& on, const auth::identity& who, log_level level,
                 std::string_view cause, std::string_view text,
-                std::string_view topic = {},
-                const log_verdict& verdict = {});
+                std::string_view topic = {}, const log_verdict& verdict = {});
 
 } // namespace troupe::actors

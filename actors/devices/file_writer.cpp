@@ -1,11 +1,11 @@
 #include "actors/devices/file_writer.hpp"
 
-#include "base/features/registry.hpp"
 #include "actors/devices/device_store.hpp"
 #include "actors/devices/file_store.hpp"
 #include "actors/devices/scoped_records.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/shards/shared_state.hpp"
+#include "base/features/registry.hpp"
 #include "base/secrets.hpp"
 #include "protocol/safe_text.hpp"
 
@@ -131,8 +131,11 @@ base::result<void> file_writer::begin() {
       base::error_kind::invalid,
       '"' + protocol::printable(protocol::shortened(request_.name, 128))
         + "\" is not valid: " + std::string{devices::file_name_help}};
-  if (std::ranges::any_of(request_.name, [](unsigned char c) { return c >= 0x80; }))
-    if (auto usable = require_feature(node_, base::features::unicode_file_names); !usable)
+  if (std::ranges::any_of(request_.name,
+                          [](unsigned char c) { return c >= 0x80; }))
+    if (auto usable =
+          require_feature(node_, base::features::unicode_file_names);
+        !usable)
       return usable;
   if (request_.size == std::uint64_t{0})
     return empty_file_error();

@@ -2,6 +2,7 @@
 
 #include "actors/devices/device_hub.hpp"
 #include "actors/devices/file_store.hpp"
+#include "devices/file_link.hpp"
 
 #include <boost/asio/post.hpp>
 
@@ -138,14 +139,13 @@ http_answer download_handler::response_for(const transfer_ptr& download) {
     return {.status = 416,
             .body = "the range lies outside the file\n",
             .headers = {{"Content-Range", "bytes *" + total}}};
-  http_answer response{
-    .content_type = "application/octet-stream",
-    .headers = {{"Accept-Ranges", "bytes"},
-                {"ETag", entity_tag_of(file)},
-                {"Content-Disposition",
-                 devices::attachment_named(file.link.name)},
-                {"X-Content-Type-Options", "nosniff"}},
-    .parts_size = range.size};
+  http_answer response{.content_type = "application/octet-stream",
+                       .headers = {{"Accept-Ranges", "bytes"},
+                                   {"ETag", entity_tag_of(file)},
+                                   {"Content-Disposition",
+                                    devices::attachment_named(file.link.name)},
+                                   {"X-Content-Type-Options", "nosniff"}},
+                       .parts_size = range.size};
   response.next_part = [this, download](const http_part_callback& done) {
     send_next(download, done);
   };

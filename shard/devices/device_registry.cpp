@@ -1,7 +1,7 @@
 #include "shard/devices/device_registry.hpp"
 
-#include "base/replayed_features.hpp"
 #include "base/features/registry.hpp"
+#include "base/replayed_features.hpp"
 #include "devices/rotation.hpp"
 #include "devices/timeline_events.hpp"
 #include "devices/topics.hpp"
@@ -134,11 +134,14 @@ device_registry::apply(const devices::device_deletion& deletion,
 void device_registry::reset_missing(devices::device& subject,
                                     time_point now) const {
   auto& presence = subject.presence;
-  const std::int64_t after_s = kinds_.find(subject.settings.kind).missing_after_s;
-  const bool is_expected = subject.settings.enabled && after_s != 0
+  const std::int64_t after_s =
+    kinds_.find(subject.settings.kind).missing_after_s;
+  const bool is_expected =
+    subject.settings.enabled && after_s != 0
     && presence.status == devices::presence_status::offline;
   presence.missing = false;
-  presence.timer_at_ms = is_expected ? rows_.stored_ms(now) + after_s * 1'000 : 0;
+  presence.timer_at_ms =
+    is_expected ? rows_.stored_ms(now) + after_s * 1'000 : 0;
 }
 
 void device_registry::disconnect(const devices::device& subject) {

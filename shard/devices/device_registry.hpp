@@ -40,7 +40,8 @@ private:
   void create(const devices::device_write& write, time_point now);
   void update(const devices::device& before,
               const devices::device_settings& settings, time_point now);
-  /// A disabled device is not missing. Once it is enabled, its time begins anew.
+  /// A disabled device is not missing. Once it is enabled, its time begins
+  /// anew.
   void reset_missing(devices::device& subject, time_point now) const;
   void disconnect(const devices::device& subject);
 

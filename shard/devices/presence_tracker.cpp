@@ -112,11 +112,12 @@ void presence_tracker::set_online(const devices::device& before,
   auto& presence = after.presence;
   // A live node reports the end of the earlier connection later.
   if (presence.status == devices::presence_status::online)
-    timeline_.add(after,
-                  is_lost(presence.node) ? devices::event_of_disconnect(
-                    presence, change.at_ms, lost_node_reason)
-                                         : devices::event_of_connect(presence),
-                  now);
+    timeline_.add(
+      after,
+      is_lost(presence.node)
+        ? devices::event_of_disconnect(presence, change.at_ms, lost_node_reason)
+        : devices::event_of_connect(presence),
+      now);
   presence.status = devices::presence_status::online;
   presence.missing = false;
   presence.timer_at_ms = 0;
@@ -193,7 +194,8 @@ void presence_tracker::time_passed(const timer_key& due, time_point now) {
   // The kind may have lost its limit since the timer was set.
   after.presence.missing =
     kinds_.find(after.settings.kind).missing_after_s != 0
-    && (after.settings.enabled || !context_.has(base::features::only_enabled_missing));
+    && (after.settings.enabled
+        || !context_.has(base::features::only_enabled_missing));
   if (after.presence.missing)
     timeline_.add(after, {.kind = devices::timeline_kind::missing}, now);
   table_.replace(&*before, &after);

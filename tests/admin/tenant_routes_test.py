@@ -92,6 +92,7 @@ def calls_on(owner: str, delayed_id: str) -> dict[str, Call]:
         "GET /mt/ns/{ns}/config": (f"/mt/ns/{owner}/config", None),
         "GET /mt/ns/{ns}/client_count": (f"/mt/ns/{owner}/client_count", None),
         "GET /mt/ns/{ns}/metrics": (f"/mt/ns/{owner}/metrics", None),
+        "POST /clients/{clientid}/disconnect": (f"{client}/disconnect", None),
         "DELETE /clients/{clientid}": (f"/clients/{owner}-away", None),
     }
 

@@ -167,7 +167,8 @@ void client_access::report_known(const client_view& client,
   const auto* denial =
     answer == auth::decision::deny ? permissions_->denial_of(what) : nullptr;
   client_events::authorized(client, what, answer, {},
-                            denial != nullptr ? denial->by : std::string_view{});
+                            denial != nullptr ? denial->by
+                                              : std::string_view{});
 }
 
 void client_access::log_denial(const client_view& client, auth::request what,
@@ -180,12 +181,11 @@ void client_access::log_denial(const client_view& client, auth::request what,
     if (denial == nullptr && permissions_)
       denial = permissions_->denial_of(what);
   }
-  log_client(client.on, client.identity(), log_level::info,
-             what.what == auth::action::publish ? "publish.denied"
-                                                : "subscribe.denied",
-             text, topic,
-             denial != nullptr ? log_verdict{denial->by, denial->rule}
-                               : log_verdict{});
+  log_client(
+    client.on, client.identity(), log_level::info,
+    what.what == auth::action::publish ? "publish.denied" : "subscribe.denied",
+    text, topic,
+    denial != nullptr ? log_verdict{denial->by, denial->rule} : log_verdict{});
 }
 
 auth::authorization_chain::verdict
@@ -287,8 +287,7 @@ auth::decision client_access::may_publish(const client_view& client,
                : may(client, what, if_late::hold_packet);
   if (answer == auth::decision::deny) {
     count(client.on.numbers().authorization_denied_publish);
-    log_denial(client, what,
-               "the client may not publish to the topic", topic);
+    log_denial(client, what, "the client may not publish to the topic", topic);
   }
   return answer;
 }

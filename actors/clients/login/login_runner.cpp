@@ -313,7 +313,8 @@ login_runner::progress login_runner::refuse(const login::refusal& x) {
     count(here().numbers().connack_auth_error);
   client_events::connect_refused(client_, &login_, x.reason, x.cause, x.told,
                                  x.link);
-  return turn_away(x.cause, {.by = x.link, .reason = std::to_underlying(x.reason)});
+  return turn_away(x.cause,
+                   {.by = x.link, .reason = std::to_underlying(x.reason)});
 }
 
 login_runner::progress login_runner::turn_away(std::string_view cause,

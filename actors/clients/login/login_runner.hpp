@@ -65,8 +65,7 @@ public:
   /// Sends a CONNACK that refuses the client.
   progress refuse(const login::refusal& x);
   /// Ends the login without a CONNACK, and says why in the log.
-  progress turn_away(std::string_view cause,
-                     const log_verdict& verdict = {});
+  progress turn_away(std::string_view cause, const log_verdict& verdict = {});
   std::unique_ptr<client_account>
   take_account(const shard::claim_granted& grant);
   /// Creates and restores the session, once the connection has its account.

@@ -1,5 +1,6 @@
 // The commands of a client's publications, and the answers of the shards.
 
+#include "actors/clients/client_trace.hpp"
 #include "actors/clients/client_view.hpp"
 #include "actors/clients/connection/client_link.hpp"
 #include "actors/clients/connection/publish_gate.hpp"

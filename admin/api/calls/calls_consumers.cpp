@@ -168,10 +168,9 @@ std::optional<api_result> create_group(api_server& api, api_request& request) {
 }
 
 api_result invalid_group() {
-  return api_result::failure(
-    400, "BAD_REQUEST",
-    "the group name must not contain /, + or #, and "
-    "topic has to be a topic filter such as orders/#");
+  return api_result::failure(400, "BAD_REQUEST",
+                             "the group name must not contain /, + or #, and "
+                             "topic has to be a topic filter such as orders/#");
 }
 
 api_result declare_shared_group(api_server& api, const api_request& request) {
@@ -307,7 +306,8 @@ constexpr api_outcome declared_outcomes[] = {
   {204, "The group's messages are kept even while it has no members"},
   fetched[1]};
 constexpr api_outcome deleted_outcomes[] = {
-  {204, "The group is not declared any more. Unless it has members, its messages are deleted"},
+  {204, "The group is not declared any more. Unless it has members, its "
+        "messages are deleted"},
   fetched[1]};
 
 constexpr api_call calls[] = {

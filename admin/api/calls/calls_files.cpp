@@ -10,6 +10,7 @@
 #include "admin/operations/errors.hpp"
 #include "admin/operations/jobs/firmware_files.hpp"
 #include "base/secrets.hpp"
+#include "devices/file_link.hpp"
 
 #include <boost/json.hpp>
 

@@ -51,7 +51,8 @@ constexpr api_field group_fields[] = {
   boolean("declared", "Whether messages are kept without members").must(),
 };
 constexpr api_field cause_field =
-  text("cause", "Of a refused login: the kind of its reason. A drained node and a failing back end are unavailable")
+  text("cause", "Of a refused login: the kind of its reason. A drained node "
+                "and a failing back end are unavailable")
     .one_of("credentials|banned|unavailable|limit|other");
 constexpr api_field authenticator_field =
   text("authenticator", "The authenticator that denied the client or failed")
@@ -60,10 +61,13 @@ constexpr api_field action_field =
   text("action", "What the ACL has denied").one_of("publish|subscribe");
 constexpr api_field topic_field = text("topic", "The denied topic or filter");
 constexpr api_field source_field =
-  text("source", "The ACL source that has denied it; login for the ACL of the client's login, no_match for the default, and null for a reserved topic")
+  text("source",
+       "The ACL source that has denied it; login for the ACL of the client's "
+       "login, no_match for the default, and null for a reserved topic")
     .or_null();
 constexpr api_field rule_field =
-  text("rule", "The place of the deciding ACL rule, if the source names it").or_null();
+  text("rule", "The place of the deciding ACL rule, if the source names it")
+    .or_null();
 constexpr api_field reason_fields[] = {
   text("kind", "The kind of problem")
     .one_of("backlog|drops|flapping|slow|refused|login|denied")
@@ -73,7 +77,12 @@ constexpr api_field reason_fields[] = {
     .must(),
   text("text", "The explanation of the problem").must(),
   text("advice", "How to fix the problem").must(),
-  cause_field, authenticator_field, action_field, topic_field, source_field, rule_field,
+  cause_field,
+  authenticator_field,
+  action_field,
+  topic_field,
+  source_field,
+  rule_field,
 };
 constexpr api_field trouble_fields[] = {
   text("clientid", "Client Identifier").must(),
@@ -90,7 +99,8 @@ constexpr api_field refusal_fields[] = {
   text("refused_at", "When the client was refused last").must(),
   text("username", "User name").or_null(),
   text("peername", "The client's address and port").must(),
-  authenticator_field, cause_field,
+  authenticator_field,
+  cause_field,
   text("reason", "Why the client was refused").must(),
   integer("count", "The number of recent refusals on this node").must(),
 };
@@ -99,9 +109,13 @@ constexpr api_field denial_fields[] = {
   text("refused_at", "When a request of the client was denied last").must(),
   text("username", "User name").or_null(),
   text("peername", "The client's address and port").must(),
-  action_field.must(), topic_field.must(), source_field, rule_field,
+  action_field.must(),
+  topic_field.must(),
+  source_field,
+  rule_field,
   text("reason", "The line of the log").must(),
-  integer("count", "The number of recent denials on this node, of any topic").must(),
+  integer("count", "The number of recent denials on this node, of any topic")
+    .must(),
 };
 constexpr api_field group_parameters[] = {page_parameter, limit_parameter,
                                           list_cursor_parameter};
@@ -216,8 +230,7 @@ api_result list_troubles(api_server& api, const api_request& request) {
 
 template <class Op>
 api_result list_client_refusals(api_server& api, const api_request& request) {
-  auto all =
-    ask_all(api, request, Op{request.parameter("clientid")});
+  auto all = ask_all(api, request, Op{request.parameter("clientid")});
   if (all.failure)
     return to_api(*all.failure);
   json::object made;

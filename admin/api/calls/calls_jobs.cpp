@@ -48,14 +48,15 @@ api_result create(api_server& api, const api_request& request) {
 api_result preview(api_server& api, const api_request& request,
                    const std::string& tenant) {
   return to_api(api.run(
-    request, ops::preview_job{.id = request.parameter("id"),
-                              .text = json::serialize(request.body),
-                              .original = request.body_text,
-                              .tenant = tenant,
-                              .cursor = request.parameter("cursor"),
-                              .limit = request.number("limit", 20),
-                              .sees_shadows = request.who.sees_payloads,
- .by_stage = request.parameter("by_stage") == "true"}));
+    request,
+    ops::preview_job{.id = request.parameter("id"),
+                     .text = json::serialize(request.body),
+                     .original = request.body_text,
+                     .tenant = tenant,
+                     .cursor = request.parameter("cursor"),
+                     .limit = request.number("limit", 20),
+                     .sees_shadows = request.who.sees_payloads,
+                     .by_stage = request.parameter("by_stage") == "true"}));
 }
 
 api_result approve(api_server& api, const api_request& request,
@@ -218,9 +219,10 @@ constexpr api_field roster_parameters[] = {
 constexpr api_field sample_parameter =
   integer("limit", "The most devices that are named; 20 by default")
     .in(1, 10'000);
-constexpr api_field by_stage_parameter =
-  boolean("by_stage", "Also counts each stage, which reads every device of the target");
-constexpr api_field preview_parameters[] = {cursor_parameter, sample_parameter, by_stage_parameter};
+constexpr api_field by_stage_parameter = boolean(
+  "by_stage", "Also counts each stage, which reads every device of the target");
+constexpr api_field preview_parameters[] = {cursor_parameter, sample_parameter,
+                                            by_stage_parameter};
 constexpr api_field job_preview_parameters[] = {
   namespace_parameter, cursor_parameter, sample_parameter, by_stage_parameter};
 constexpr api_field rule_parameters[] = {
@@ -358,8 +360,9 @@ constexpr api_field shown_target_fields[] = {
   group_field,   integer("group_id", "The ID of the group"),
   kind_field,    where_field,
   devices_field, integer("device_count", "In lists, in place of devices")};
-constexpr api_field shown_stage_fields[] = {groups_field, percent_field,
- counts_field, integer("devices", "The stage's devices in the roster of an approval")};
+constexpr api_field shown_stage_fields[] = {
+  groups_field, percent_field, counts_field,
+  integer("devices", "The stage's devices in the roster of an approval")};
 constexpr api_field difference_fields[] = {
   text("setting", "The setting, a field of abort, or the current stage")
     .one_of("window|per_minute|advance_percent|failed_percent|min_ended|stage")
@@ -409,7 +412,8 @@ constexpr api_field shown_job_fields[] = {
   text("namespace", "The tenant; empty for the head office").must(),
   description_field.must(),
   text("status", "The state of the job").one_of(job_statuses).must(),
-  boolean("paused", "Whether it is paused, also while it awaits approval").must(),
+  boolean("paused", "Whether it is paused, also while it awaits approval")
+    .must(),
   text("reason",
        "Why the job was aborted or reached no device, or what it waits for")
     .or_null(),
@@ -489,8 +493,11 @@ constexpr api_field preview_fields[] = {
           "Further devices of the target that are in no stage; add them up "
           "too. The job leaves them out, but its approval counts them")
     .must(),
-  integer("stage_sizes", "With by_stage: the devices of each stage that have an execution or would get one; add them up too").many(),
-  number("least_percent", "With by_stage: the smallest percentage that selects a device of this call"),
+  integer("stage_sizes", "With by_stage: the devices of each stage that have "
+                         "an execution or would get one; add them up too")
+    .many(),
+  number("least_percent", "With by_stage: the smallest percentage that selects "
+                          "a device of this call"),
   integer("max_devices_without_approval", "The limit that applies; null: none")
     .or_null()
     .must(),

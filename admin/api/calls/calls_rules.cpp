@@ -50,9 +50,16 @@ constexpr api_field client_fields[] = {name_of_client, rules};
 constexpr api_field all_fields[] = {rules};
 constexpr api_field users = object(user_fields).many();
 constexpr api_field clients = object(client_fields).many();
-constexpr api_field one_user = object(user_fields);
-constexpr api_field one_client = object(client_fields);
-constexpr api_field for_all = object(all_fields);
+constexpr api_field expected_rules = any(
+  "expected", "The ACL rules as GET has shown them, or [] for none. With this, "
+              "a stale change is refused, and empty rules delete the entry");
+constexpr api_field new_user_fields[] = {name_of_user, rules, expected_rules};
+constexpr api_field new_client_fields[] = {name_of_client, rules,
+                                           expected_rules};
+constexpr api_field new_all_fields[] = {rules, expected_rules};
+constexpr api_field one_user = object(new_user_fields);
+constexpr api_field one_client = object(new_client_fields);
+constexpr api_field for_all = object(new_all_fields);
 
 constexpr std::string_view name_key(server::rule_subject of) {
   return of == server::rule_subject::user ? "username" : "clientid";
@@ -87,9 +94,16 @@ void apply(api_server& api) {
   api.on_control([](server::broker& of) { of.shared_accounts().apply(); });
 }
 
+api_result changed_meanwhile() {
+  return api_result::failure(
+    409, "CONFLICT", "the ACL rules were changed meanwhile; read them again");
+}
+
 /// Keeps them; they are in force here when this returns.
+/// @param is_conditional  `all` is one entry, which ends with its last rule.
 api_result keep(api_server& api, server::rule_subject of,
-                const std::vector<server::shared_access::subject_rules>& all) {
+                const std::vector<server::shared_access::subject_rules>& all,
+                bool is_conditional = false) {
   constexpr std::size_t most = shard::shared_records::value_max;
   for (const auto& x : all)
     if (json::serialize(x.rules).size() > most)
@@ -97,14 +111,38 @@ api_result keep(api_server& api, server::rule_subject of,
                                  "there are too many ACL rules for "
                                    + server::printable(x.who)
                                    + ": the limit is 256 KB");
-  const auto said = shared_of(api).put(of, all);
+  const auto said =
+    is_conditional && all[0].rules.empty()
+      ? shared_of(api).remove_rules(of, all[0].who, all[0].revision)
+      : shared_of(api).put(of, all);
   if (!said && !actors::is_outdated(said))
     return api_result::failure(
       503, "SERVICE_UNAVAILABLE",
       "the cluster has no quorum; the change takes effect when a majority of "
       "the nodes is available again");
   apply(api);
-  return said ? api_result::nothing() : already("one of these");
+  return said             ? api_result::nothing()
+         : is_conditional ? changed_meanwhile()
+                          : already("one of these");
+}
+
+/// Replaces the rules of one name, unless they differ from `expected`.
+api_result replace_expected(api_server& api, const api_request& request,
+                            server::rule_subject of,
+                            server::shared_access::subject_rules&& one) {
+  const auto* expected = request.body.as_object().if_contains("expected");
+  one.revision = actors::any_revision;
+  if (expected != nullptr) {
+    const auto now = shared_of(api)
+                       .find_rules(of, one.who)
+                       .value_or(server::shared_access::subject_rules{});
+    if (*expected != now.rules)
+      return changed_meanwhile();
+    if (one.rules == now.rules)
+      return api_result::nothing();
+    one.revision = now.revision;
+  }
+  return keep(api, of, {std::move(one)}, expected != nullptr);
 }
 
 /// @param into  gets the rules as they are kept.
@@ -191,8 +229,7 @@ api_result replace_rules(api_server& api, const api_request& request) {
         + " in the body differs from the one in the path");
   if (auto no = check(body, Of, one))
     return std::move(*no);
-  one.revision = actors::any_revision;
-  return keep(api, Of, {std::move(one)});
+  return replace_expected(api, request, Of, std::move(one));
 }
 
 template <server::rule_subject Of>
@@ -221,8 +258,8 @@ api_result replace_all(api_server& api, const api_request& request) {
   server::shared_access::subject_rules one;
   if (auto no = check(request.body.as_object(), server::rule_subject::all, one))
     return std::move(*no);
-  one.revision = actors::any_revision;
-  return keep(api, server::rule_subject::all, {std::move(one)});
+  return replace_expected(api, request, server::rule_subject::all,
+                          std::move(one));
 }
 
 // ---- single rows, as EMQX 4 has them ----------------------------------------
@@ -477,7 +514,8 @@ constexpr api_outcome made[] = {
 constexpr api_outcome changed[] = {
   {204, "The ACL rules are in force on all nodes, and are checked after those "
         "of the ACL file"},
-  {400, "An ACL rule is invalid"}};
+  {400, "An ACL rule is invalid"},
+  {409, "The ACL rules differ from expected, so nothing was changed"}};
 constexpr api_outcome deleted[] = {
   {204, "The ACL rules were deleted on all nodes"},
   {404, "There are no ACL rules for this name"}};

@@ -161,7 +161,8 @@ constexpr api_field state_fields[] = {
   text("node", "The name of the node").must(),
   integer("revision", "The revision of the changes that the node has seen")
     .must(),
-  text("pending", "The sections whose changes are not in force on the node").many(),
+  text("pending", "The sections whose changes are not in force on the node")
+    .many(),
   text("problems", "The reasons why the changes are not in force on the node")
     .many()
     .must(),

@@ -12,7 +12,9 @@ namespace dead_letter_routes {
 constexpr auto id_max = std::numeric_limits<std::int64_t>::max();
 
 constexpr api_field newest_id_field =
-  integer("newest_id", "The id of the last dead letter. As up_to, it spares later ones").must();
+  integer("newest_id",
+          "The id of the last dead letter. As up_to, it spares later ones")
+    .must();
 constexpr api_field queue_fields[] = {
   text("queue",
        "The id of an action, `source:` or `held:` and the id of a source, "

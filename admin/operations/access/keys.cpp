@@ -67,6 +67,9 @@ operation_result create_key::run(const operation_context& context) const {
                    "2027-07-01T12:00:00Z, or infinity, not "
                    + server::printable(expires));
   key.expires_ms = *expires_ms;
+  if (key.expired(base::wall_ms()))
+    return invalid("the expiry of a key has to be in the future, not "
+                   + server::printable(expires));
   if (scopes)
     if (auto wrong = read_scopes(*scopes, key.scopes); !wrong.empty())
       return invalid(std::move(wrong));

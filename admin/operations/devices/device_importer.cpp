@@ -58,8 +58,9 @@ std::string reportable_name(std::string_view cell) {
     const bool is_han = lead >= 0xE4 && lead <= 0xE9;      // U+4000 to U+9FFF
     const bool is_accented = lead >= 0xC3 && lead <= 0xC9; // U+00C0 to U+027F
     const auto next = cell.substr(size, is_han ? 3 : is_accented ? 2 : 1);
-    if (is_han || is_accented ? !protocol::is_valid_utf8(next)
-                              : !devices::is_device_name('a' + std::string{next}))
+    if (is_han || is_accented
+          ? !protocol::is_valid_utf8(next)
+          : !devices::is_device_name('a' + std::string{next}))
       break;
     size += next.size();
   }

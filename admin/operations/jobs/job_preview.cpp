@@ -108,8 +108,9 @@ base::result<void> count_unqueued(const actors::device_store& store,
     for (const auto& row : part)
       names.push_back(row.name);
     using executions = std::vector<std::optional<devices::execution>>;
-    const auto existing = is_stored ? store.find_executions(names, subject.id)
-                                    : base::result<executions>{executions(names.size())};
+    const auto existing =
+      is_stored ? store.find_executions(names, subject.id)
+                : base::result<executions>{executions(names.size())};
     if (!existing)
       return existing.error();
     for (const auto& [row, execution] : std::views::zip(part, *existing))
@@ -135,11 +136,12 @@ base::result<target_preview> preview_target(actors::shared_state& node,
   const devices::stage_finder stages{subject, [&node](const std::string& id) {
                                        return node.devices->catalog.subtree(id);
                                      }};
-  const bool reads_all =
-    request.by_stage || !subject.target.where.empty() || !stages.covers_target();
+  const bool reads_all = request.by_stage || !subject.target.where.empty()
+                         || !stages.covers_target();
   const actors::device_store store{node};
   const bool is_stored = !request.id.empty();
-  target_preview preview{.stage_sizes = std::vector<std::uint64_t>(subject.stages.size())};
+  target_preview preview{.stage_sizes =
+                           std::vector<std::uint64_t>(subject.stages.size())};
   // A device that is queued during the search is then not counted twice.
   if (request.by_stage && is_stored && request.cursor.empty()) {
     auto queued = count_executions(store, subject);
@@ -175,7 +177,9 @@ base::result<target_preview> preview_target(actors::shared_state& node,
     preview.count = rows.size();
     preview.found.next = std::move(page->next);
     if (request.by_stage)
-      if (const auto counted = count_unqueued(store, subject, is_stored, stages, preview); !counted)
+      if (const auto counted =
+            count_unqueued(store, subject, is_stored, stages, preview);
+          !counted)
         return counted.error();
     return preview;
   }

@@ -40,7 +40,8 @@ struct preview_job {
   operation_result run(const operation_context& context) const;
 };
 BOOST_DESCRIBE_STRUCT(preview_job, (),
-                      (id, text, original, tenant, cursor, limit, sees_shadows, by_stage))
+                      (id, text, original, tenant, cursor, limit, sees_shadows,
+                       by_stage))
 
 struct approve_job {
   static constexpr operation_traits traits{

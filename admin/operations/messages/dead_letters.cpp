@@ -128,8 +128,10 @@ list_dead_letters::run(const operation_context& context) const {
   }
   json::object reply;
   reply["data"] = std::move(rows);
-  reply["meta"] = json::object{
-    {"count", stats.count}, {"hasnext", has_next}, {"cursor", cursor}, {"newest_id", stats.newest_id}};
+  reply["meta"] = json::object{{"count", stats.count},
+                               {"hasnext", has_next},
+                               {"cursor", cursor},
+                               {"newest_id", stats.newest_id}};
   return json::value(std::move(reply));
 }
 

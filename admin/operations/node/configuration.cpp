@@ -89,10 +89,9 @@ base::result<void> try_listeners(server::broker& broker,
 bool holds_up(const json::object& state,
               const std::vector<std::string>& sections) {
   return !state.contains("pending") || sections.empty()
-         || std::ranges::any_of(server::texts_in(state, "pending"),
-                                [&](const auto& x) {
-                                  return std::ranges::contains(sections, x);
-                                });
+         || std::ranges::any_of(
+           server::texts_in(state, "pending"),
+           [&](const auto& x) { return std::ranges::contains(sections, x); });
 }
 
 /// A node that is away or slow takes the record when it has caught up.
@@ -100,7 +99,8 @@ bool holds_up(const json::object& state,
 /// @returns the names of such nodes.
 operation_result wait_for_nodes(operation_runner& runner,
                                 const std::string& caller,
-                                std::uint64_t revision, const std::vector<std::string>& sections) {
+                                std::uint64_t revision,
+                                const std::vector<std::string>& sections) {
   const auto until = std::chrono::steady_clock::now() + 5s;
   const auto is_behind = [revision](const node_reply& x) {
     return x.result
@@ -148,8 +148,9 @@ operation_result change_settings(operation_runner& runner,
   const auto sections = all.differences(before);
   auto checked = check_on_others(runner, caller, all);
   if (checked)
-    checked = runner.on_control(
-      [&](server::broker& broker) { return try_listeners(broker, all, sections); });
+    checked = runner.on_control([&](server::broker& broker) {
+      return try_listeners(broker, all, sections);
+    });
   if (!checked)
     return checked.error();
   if (const auto stored = table.put({}, all, revision, &revision); !stored) {

@@ -4,6 +4,7 @@
 #include "actors/operations/backlogs.hpp"
 #include "actors/operations/operations.hpp"
 #include "admin/operations/errors.hpp"
+#include "admin/operations/node/troubles.hpp"
 #include "admin/operations/node_services.hpp"
 #include "admin/operations/operation_table.hpp"
 #include "base/time_text.hpp"
@@ -82,8 +83,8 @@ json::array report_rows(const control_context& context, report_kind kind,
   auto& history = context.services.history;
   switch (kind) {
   case report_kind::troubles:
-    return context.services.troubled_clients.find(
-      context.node, broker.log(), latest);
+    return context.services.troubled_clients.find(context.node, broker.log(),
+                                                  latest);
   case report_kind::prometheus:
     return {json::object{{"text", metrics_with_emqx_names(context)}}};
   case report_kind::settings: {
@@ -123,10 +124,10 @@ json::array report_rows(const control_context& context, report_kind kind,
   return {std::move(figures)};
 }
 
-json::value
-refusal_rows(const control_context& context, const server::recent_refusals& all,
-             const std::string& client_id,
-             json::object (*details_of)(const server::recent_refusals::refusal&)) {
+json::value refusal_rows(
+  const control_context& context, const server::recent_refusals& all,
+  const std::string& client_id,
+  json::object (*details_of)(const server::recent_refusals::refusal&)) {
   const auto now = std::chrono::steady_clock::now();
   const auto wanted =
     server::shortened(client_id, server::recent_refusals::text_max);
@@ -139,7 +140,9 @@ refusal_rows(const control_context& context, const server::recent_refusals& all,
     auto row = details_of(refusal);
     row["node"] = context.node.options().name;
     row["refused_at"] = base::print_time(base::wall_ms() - age.count());
-    row["username"] = refusal.user_name.empty() ? json::value(nullptr) : json::value(refusal.user_name);
+    row["username"] = refusal.user_name.empty()
+                        ? json::value(nullptr)
+                        : json::value(refusal.user_name);
     row["peername"] = refusal.peer;
     row["reason"] = refusal.why;
     row["count"] = refusal.times;
@@ -312,9 +315,9 @@ operation_result list_backlog::run(const operation_context& context) const {
 }
 
 operation_list node_report_operations() {
-  return entries_of<node_status, list_metrics, node_report, list_refusals, list_denials,
-                    list_alarms, end_alarm, list_hops, list_slow_subscribers,
-                    show_top, list_backlog>;
+  return entries_of<node_status, list_metrics, node_report, list_refusals,
+                    list_denials, list_alarms, end_alarm, list_hops,
+                    list_slow_subscribers, show_top, list_backlog>;
 }
 
 } // namespace troupe::admin::ops

@@ -181,8 +181,7 @@ double weight_of(const json::object& row) {
   return kind == "drops" || kind == "refused" ? 1e9 + value : value;
 }
 
-json::array troubles::find(actors::node& of,
-                           const server::log_writer& log,
+json::array troubles::find(actors::node& of, const server::log_writer& log,
                            std::size_t most) {
   const std::lock_guard lock(mutex_);
   const auto now = std::chrono::steady_clock::now();

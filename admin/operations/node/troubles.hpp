@@ -23,7 +23,7 @@ struct trouble_reason {
   std::uint64_t value = 0;
   std::string text;
   std::string_view advice;
-  double weight = 0; ///< the greater the worse
+  double weight = 0;             ///< the greater the worse
   boost::json::object details{}; ///< further fields of its kind
 };
 
@@ -47,8 +47,7 @@ public:
   static constexpr std::chrono::seconds fresh{5};
 
   /// The worst first.
-  boost::json::array find(actors::node& of,
-                          const server::log_writer& log,
+  boost::json::array find(actors::node& of, const server::log_writer& log,
                           std::size_t most);
 
 private:
