@@ -5,6 +5,7 @@
 #include "admin/api/rules/calls.hpp"
 #include "admin/api/rules/definition_desk.hpp"
 #include "rules/sinks/definitions/checks.hpp"
+#include "rules/sinks/definitions/placeholder_check.hpp"
 #include "rules/sinks/input/trial.hpp"
 #include "rules/sinks/rule_service.hpp"
 #include "server/broker.hpp"
@@ -122,7 +123,10 @@ constexpr api_field trial_fields[] = {
       "The test input: event_type and the columns that /rule_events lists"),
 };
 constexpr api_field trial = object(trial_fields);
-constexpr api_field only_sql = object(std::span{trial_fields}.first(1));
+constexpr api_field draft_fields[] = {
+  sql_field.must(), actions_field,
+  text("id", "The name of the rule in warnings about its actions")};
+constexpr api_field draft = object(draft_fields);
 constexpr api_field event_fields[] = {
   text("event", "The name of the event in FROM").must(),
   text("event_type", "The name of the event in /rule_test").must(),
@@ -147,10 +151,18 @@ api_result test(api_server& api, const api_request& request) try {
   return api_result::failure(400, "BAD_REQUEST", e.what());
 }
 
-api_result check(api_server&, const api_request& request) try {
+api_result check(api_server& api, const api_request& request) try {
   const auto x = rules::sinks::checked(rule, request.body.as_object());
+  auto& rules = *api.on_control([](server::broker& of) { return &of.rules(); });
+  auto warnings = x.warnings;
+  warnings.append_range(rules::sinks::placeholder_warnings(x, nullptr));
+  for (const auto& id : x.actions())
+    if (id.is_string())
+      if (const auto action = rules.catalog().find(
+            rules::sinks::subject::action, std::string{id.get_string()}))
+        warnings.append_range(rules::sinks::placeholder_warnings(x, &*action));
   return {200, json::object{{"from", rules::sinks::to_array(x.from)},
-                            {"warnings", rules::sinks::to_array(x.warnings)}}};
+                            {"warnings", rules::sinks::to_array(warnings)}}};
 } catch (const std::invalid_argument& e) {
   return api_result::failure(400, "BAD_REQUEST", e.what());
 }
@@ -254,11 +266,11 @@ constexpr api_call calls[] = {
    .strictness = api_strictness::lenient},
   {.method = api_method::post,
    .path = "/rule_check",
-   .summary = "Check SQL for errors",
+   .summary = "Check SQL for errors, and against the placeholders of actions",
    .access = api_access::change,
    .answer = &check,
    .outcomes = checked,
-   .body = &only_sql,
+   .body = &draft,
    .audit = api_auditing::none,
    .strictness = api_strictness::lenient},
   {.method = api_method::get,
