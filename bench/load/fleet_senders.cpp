@@ -18,6 +18,17 @@ constexpr std::size_t filling_places = std::size_t{4} << 20;
 /// How often a closed loop looks at the deliveries of another thread.
 constexpr auto delivery_poll = 1ms;
 
+void copy_masked(std::uint8_t* to, bytes_view from, std::uint64_t mask) {
+  std::size_t at = 0;
+  for (std::uint64_t word = 0; at + sizeof word <= from.size();
+       at += sizeof word) {
+    std::memcpy(&word, &from[at], sizeof word);
+    word ^= mask;
+    std::memcpy(to + at, &word, sizeof word);
+  }
+  std::memcpy(to + at, from.data() + at, from.size() - at);
+}
+
 } // namespace
 
 fleet_senders::fleet_senders(const options& o, const fleet_schedule& schedule,
@@ -131,7 +142,11 @@ void fleet_senders::fill(client& c) {
   while (c.out.view().size() < full) {
     if (!unwritten.empty()) {
       const auto part = std::min(unwritten.size(), full - c.out.view().size());
-      c.out.append(unwritten.first(part));
+      // The filling repeats, and a cluster would not send repeated bytes.
+      copy_masked(
+        c.out.extend(part), unwritten.first(part),
+        (stream_of(c.index) * 0x1'0000'0001ULL + senders_[c.index].begun)
+          * 0x9e37'79b9'7f4a'7c15ULL);
       unwritten = unwritten.subspan(part);
     } else if (can_begin(c, now)) {
       begin_publish(c, now);
