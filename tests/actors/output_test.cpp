@@ -81,6 +81,19 @@ BOOST_AUTO_TEST_CASE(it_is_consumed_and_kept_at_any_byte) {
   }
 }
 
+BOOST_AUTO_TEST_CASE(a_full_socket_gets_no_copy_of_a_payload) {
+  const auto message = owned("a picture");
+  output x;
+  x.borrow(*message, message->payload());
+  x.borrow(*message, message->payload());
+  x.consume(11);
+  x.keep();
+  std::array<iovec, 8> parts;
+  BOOST_TEST_REQUIRE(x.gather(parts) == 1U);
+  BOOST_TEST((parts[0].iov_base == message->payload().data() + 2));
+  BOOST_TEST(first_of(x, 8) == "picture");
+}
+
 BOOST_AUTO_TEST_CASE(neighbours_in_a_block_are_one_run) {
   read_blocks blocks{1'024};
   auto* const at = blocks.next(0);

@@ -49,9 +49,8 @@ void client_link::encode(const protocol::message& message,
   auto& to = out();
   const auto now =
     here().shared().downtime.for_expiry(message, here().message_now());
-  const bool small =
-    message.source() == nullptr && message.payload().size() < borrow_from;
-  if (small || blocked()) {
+  if (message.source() == nullptr ? message.payload().size() < borrow_from
+                                  : blocked()) {
     protocol::encode_message(to.bytes(), message, how, version_, now);
     return;
   }

@@ -74,6 +74,12 @@ void output::clear() noexcept {
 void output::keep() {
   if (first_ == runs_.size())
     return;
+  runs_.erase(runs_.begin(),
+              runs_.begin() + static_cast<std::ptrdiff_t>(first_));
+  first_ = 0;
+  if (std::ranges::none_of(
+        runs_, [](const run& x) { return x.holder->source() != nullptr; }))
+    return;
   protocol::byte_buffer all;
   const auto own = bytes_.view();
   std::size_t position = 0;

@@ -33,7 +33,8 @@ public:
   std::size_t gather(std::span<iovec> to) const noexcept;
   /// Drops `count` bytes from the front.
   void consume(std::size_t count) noexcept;
-  /// Copies borrowed bytes: the socket takes no more for now.
+  /// The socket takes no more for now. Copies the borrowed bytes if any lie in
+  /// a read block. Messages with their own payloads stay shared.
   void keep();
 
 private:
