@@ -38,7 +38,7 @@ struct node final : hub_events {
   void on_down(node_id, lane, const ending&) override {}
   void on_unreachable(node_id, lane, const ending&) override {}
   bool on_message(node_id from, lane x, std::uint16_t channel,
-                  bytes_view bytes) override {
+                  const troupe::base::shared_bytes& bytes) override {
     if (channel == 2) // to be answered
       its->send({from, x, 1, std::string{bytes.begin(), bytes.end()}});
     count();

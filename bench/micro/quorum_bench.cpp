@@ -217,7 +217,7 @@ private:
                       const cluster::links::ending&) override {}
   bool on_message(cluster::links::node_id, cluster::links::lane,
                   std::uint16_t shard,
-                  cluster::links::bytes_view bytes) override {
+                  const troupe::base::shared_bytes& bytes) override {
     add([&] { received_.push_back({shard, {bytes.begin(), bytes.end()}}); });
     return true;
   }

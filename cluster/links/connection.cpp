@@ -209,7 +209,8 @@ std::optional<ending> connection::judge(const hello& theirs, hello& own) {
   return owner_.judge(*this, theirs, own);
 }
 void connection::on_up(const hello& theirs) { owner_.on_up(*this, theirs); }
-bool connection::on_message(std::uint16_t channel, bytes_view bytes) {
+bool connection::on_message(std::uint16_t channel,
+                            const base::shared_bytes& bytes) {
   return owner_.on_message(*this, channel, bytes);
 }
 void connection::on_full(bool full) { owner_.on_full(*this, full); }

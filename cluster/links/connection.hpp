@@ -24,7 +24,7 @@ public:
                                       hello& own) = 0;
   virtual void on_up(connection& x, const hello& theirs) = 0;
   virtual bool on_message(connection& x, std::uint16_t channel,
-                          bytes_view bytes) = 0;
+                          const base::shared_bytes& bytes) = 0;
   virtual void on_full(connection& x, bool full) = 0;
   /// Once, however far it came. The connection may still have to tell its peer.
   virtual void on_end(connection& x, const ending& why) = 0;
@@ -86,7 +86,8 @@ public:
 private:
   std::optional<ending> judge(const hello& theirs, hello& own) override;
   void on_up(const hello& theirs) override;
-  bool on_message(std::uint16_t channel, bytes_view bytes) override;
+  bool on_message(std::uint16_t channel,
+                  const base::shared_bytes& bytes) override;
   void on_full(bool full) override;
   void on_end(const ending& why) override;
 

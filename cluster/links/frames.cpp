@@ -95,6 +95,7 @@ void write(wire::Hello::Builder to, const hello& x) {
   to.setWindow(x.window);
   to.setMessageMax(x.message_max);
   to.setIsEdge(x.is_edge);
+  to.setKeepsHistory(x.keeps_history);
   to.setCopyEntries(x.copy_entries);
   if (!x.site.empty())
     write_text(cut(x.site), [&](unsigned size) { return to.initSite(size); });
@@ -138,6 +139,7 @@ hello read(wire::Hello::Reader from) {
   x.window = from.getWindow();
   x.message_max = from.getMessageMax();
   x.is_edge = from.getIsEdge();
+  x.keeps_history = from.getKeepsHistory();
   x.copy_entries = from.getCopyEntries();
   x.site = read_name(from.getSite(), "the name of its site");
   const auto settings = from.getSettings();
@@ -158,6 +160,17 @@ frame read(wire::Frame::Reader from) {
     const auto its = from.getPart();
     const auto bytes = its.getBytes();
     return part{its.getChannel(), its.getLeft(), {bytes.begin(), bytes.size()}};
+  }
+  case wire::Frame::REFERENCE: {
+    const auto its = from.getReference();
+    return reference{
+      its.getChannel(),
+      its.getLeft(),
+      {its.getIsSent(), its.getNumber(), its.getOffset(), its.getSize()}};
+  }
+  case wire::Frame::RETIRED: {
+    const auto its = from.getRetired();
+    return retired{its.getSent(), its.getReceived()};
   }
   case wire::Frame::CREDIT:
     return credit{from.getCredit()};
@@ -205,6 +218,24 @@ struct writer {
         return;
       auto bytes = its.initBytes(static_cast<unsigned>(x.bytes.size()));
       std::memcpy(bytes.begin(), x.bytes.data(), x.bytes.size());
+    });
+  }
+  void operator()(const reference& x) const {
+    build(words_of<wire::Reference>, [&](wire::Frame::Builder it) {
+      auto its = it.initReference();
+      its.setChannel(x.channel);
+      its.setLeft(x.left);
+      its.setIsSent(x.source.is_sent);
+      its.setNumber(x.source.number);
+      its.setOffset(x.source.offset);
+      its.setSize(x.source.size);
+    });
+  }
+  void operator()(retired x) const {
+    build(words_of<wire::Retired>, [&](wire::Frame::Builder it) {
+      auto its = it.initRetired();
+      its.setSent(x.sent);
+      its.setReceived(x.received);
     });
   }
   void operator()(credit x) const {

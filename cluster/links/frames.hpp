@@ -26,6 +26,24 @@ struct part {
   std::uint64_t left = 0; ///< bytes of the message behind this part
   bytes_view bytes;       ///< borrowed from the frame
 };
+/// A run of a message in a `message_history`.
+struct earlier_bytes {
+  bool is_sent = false; ///< by the end that refers to it
+  std::uint64_t number = 0;
+  std::uint64_t offset = 0;
+  std::uint64_t size = 0;
+};
+/// A `part` whose bytes the receiver has.
+struct reference {
+  std::uint16_t channel = 0;
+  std::uint64_t left = 0;
+  earlier_bytes source;
+};
+/// Counts the messages to which the sender no longer refers.
+struct retired {
+  std::uint64_t sent = 0;
+  std::uint64_t received = 0;
+};
 struct credit {
   std::uint64_t total = 0;
 };
@@ -37,7 +55,7 @@ struct pong {
 };
 /// `std::monostate` is a frame of a later version, to be passed over.
 using frame = std::variant<std::monostate, hello, welcome, part, credit, ping,
-                           pong, ending>;
+                           pong, ending, reference, retired>;
 
 inline constexpr std::size_t frame_header = 8; ///< bytes
 

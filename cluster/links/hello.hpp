@@ -54,6 +54,7 @@ struct hello {
   /// 0: it cannot be promoted.
   std::uint64_t copy_entries = 0;
   std::string site{}; ///< for the founder, which counts the nodes of each site
+  bool keeps_history = false; ///< see `message_history`
 };
 inline constexpr std::size_t name_max = 255;
 inline constexpr std::size_t settings_max = 2'048;

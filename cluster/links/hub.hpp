@@ -97,11 +97,11 @@ public:
   /// `cause::connection_refused` comes at once when the peer's process is dead
   /// or a firewall rejects it; a refusal lasts until its cause is fixed.
   virtual void on_unreachable(node_id peer, lane x, const ending& why) = 0;
-  /// @param bytes  borrowed until this returns.
+  /// @param bytes  borrowed until this returns, unless they are `kept()`.
   /// @returns whether the owner is done with them; if not, it calls
   ///          `hub::release` later, and the peer has to hold back meanwhile.
   virtual bool on_message(node_id peer, lane x, std::uint16_t channel,
-                          bytes_view bytes) = 0;
+                          const base::shared_bytes& bytes) = 0;
   /// The bulk lane to a peer has more waiting than it should (then the owner
   /// had better send no more), or has not any more. It is not full when it
   /// comes up.

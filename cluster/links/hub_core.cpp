@@ -155,14 +155,16 @@ void hub_core::limit_strangers() {
         oldest = &its;
     }
   if (oldest != nullptr && strangers >= options_.strangers_max)
-    std::shared_ptr { oldest->its } -> close();
+    std::shared_ptr{oldest->its}->close();
 }
 
 hub_core::entry& hub_core::begin(tcp::socket socket,
                                  const connection_options& options) {
+  auto how = options;
+  how.limits.history_max /= std::max<std::size_t>(peers_.size(), 2);
   auto made =
     std::make_shared<connection>(static_cast<connection_owner&>(*this), turns_,
-                                 std::move(socket), tls_, options);
+                                 std::move(socket), tls_, how);
   auto& its = connections_[made.get()];
   its.its = std::move(made);
   its.number = ++last_number_;
@@ -315,7 +317,7 @@ void hub_core::on_up(connection& x, const hello& theirs) {
 }
 
 bool hub_core::on_message(connection& x, std::uint16_t channel,
-                          bytes_view bytes) {
+                          const base::shared_bytes& bytes) {
   const auto& from = *x.link().peer();
   return events_.on_message(from.node, from.lane, channel, bytes);
 }

@@ -89,7 +89,7 @@ private:
                               hello& own) override;
   void on_up(connection& x, const hello& theirs) override;
   bool on_message(connection& x, std::uint16_t channel,
-                  bytes_view bytes) override;
+                  const base::shared_bytes& bytes) override;
   void on_full(connection& x, bool full) override;
   void on_end(connection& x, const ending& why) override;
   void on_closed(connection& x) override;

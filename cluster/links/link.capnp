@@ -33,7 +33,28 @@ struct Frame {
     ping @6 :UInt64; # any number, which the other side sends back
     pong @7 :UInt64;
     ending @8 :Ending; # the last frame
+    # These two only in the bulk lane, if both sides have said `keepsHistory`:
+    reference @9 :Reference;
+    retired @10 :Retired;
   }
+}
+
+struct Reference {
+  # A part whose bytes the other side has. It takes credit for them too. Both
+  # sides keep each message of which at least 32,768 bytes came in `part`s, and
+  # number those of each direction from 0.
+  channel @0 :UInt16;
+  left @1 :UInt64;
+  isSent @2 :Bool; # the sender of this frame has sent the earlier message
+  number @3 :UInt64;
+  offset @4 :UInt64;
+  size @5 :UInt64;
+}
+
+struct Retired {
+  # The sender no longer refers to the messages below these numbers.
+  sent @0 :UInt64;
+  received @1 :UInt64;
 }
 
 struct Hello {
@@ -57,6 +78,7 @@ struct Hello {
   isEdge @15 :Bool;          # the sender stores no shard, and nobody dials it
   copyEntries @16 :UInt64;   # that a promotion of the sender would keep, or 0
   site @17 :Text;            # the sender's cluster.site; up to 255 bytes
+  keepsHistory @18 :Bool;    # the sender understands `Reference` and `Retired`
 }
 
 struct Ending {

@@ -13,8 +13,11 @@ namespace {
 
 constexpr std::size_t hello_frame_max = 4'096;
 constexpr std::size_t frame_max = 1'048'576;
-/// Bytes of a message in one frame: little enough for a ping to come between.
-constexpr std::size_t part_max = 131'072;
+/// Bytes of a message in one frame. The receiver copies a frame once more if it
+/// does not come in one read, which is rare for small ones.
+constexpr std::size_t part_max = 16'384;
+/// A reference takes credit for its bytes, so it is below `frame_max` too.
+constexpr std::size_t reference_max = 524'288;
 /// What a waiting message takes beside its bytes, so that empty ones count.
 constexpr std::size_t allowance = 64;
 /// Whatever is sent is a sign of life. Once in so many intervals a ping goes
@@ -45,6 +48,7 @@ link_end::link_end(link_events& events, const link_limits& limits, hello own,
     next_ping_(now) {
   own_.window = granted_ = limits.window;
   own_.message_max = limits.message_max;
+  own_.keeps_history = limits.history_max != 0;
 }
 
 // ---- what comes -------------------------------------------------------------
@@ -107,7 +111,15 @@ void link_end::take(bytes_view bytes, time_point now) {
     return come_up();
   }
   if (const auto* a = std::get_if<part>(&x)) {
-    take_part(*a, bytes.size());
+    take_part(*a, bytes.size(), false);
+  } else if (const auto* known = std::get_if<reference>(&x);
+             known != nullptr && history_) {
+    const auto earlier = history_->resolve(known->source);
+    take_part({known->channel, known->left, earlier},
+              bytes.size() + earlier.size(), true);
+  } else if (const auto* notice = std::get_if<retired>(&x);
+             notice != nullptr && history_) {
+    history_->receive(*notice);
   } else if (const auto* b = std::get_if<credit>(&x)) {
     may_send_ = std::max(may_send_, b->total);
   } else if (const auto* c = std::get_if<ping>(&x)) {
@@ -119,7 +131,8 @@ void link_end::take(bytes_view bytes, time_point now) {
                  std::chrono::duration_cast<std::chrono::microseconds>(
                    now - *std::exchange(ping_sent_, std::nullopt)));
   } else if (!std::holds_alternative<std::monostate>(x)) {
-    throw frame_error{"it sent a second hello message"};
+    throw frame_error{"it sent a second hello message, or a frame that the "
+                      "handshake did not allow"};
   }
 }
 
@@ -154,11 +167,13 @@ void link_end::take_hello(const hello& x) {
 
 void link_end::come_up() {
   phase_ = phase::up;
+  if (own_.lane == lane::bulk && own_.keeps_history && theirs_->keeps_history)
+    history_.emplace(limits_.history_max);
   events_.on_up(*theirs_);
 }
 
-void link_end::take_part(const part& x, std::size_t size) {
-  received_ += size;
+void link_end::take_part(const part& x, std::size_t cost, bool is_reference) {
+  received_ += cost;
   // A frame may begin with the last byte of credit.
   if (own_.lane == lane::bulk && received_ >= granted_ + frame_max)
     throw frame_error{"it sent more than its flow control credit allows"};
@@ -168,8 +183,8 @@ void link_end::take_part(const part& x, std::size_t size) {
       throw frame_error{"a message is longer than the "
                         + std::to_string(limits_.message_max)
                         + " bytes that are allowed"};
-    if (x.left == 0) {
-      deliver(x.channel, x.bytes);
+    if (x.left == 0 && !is_reference) {
+      deliver(x.channel, x.bytes, 0);
       return grant();
     }
     message_.emplace(incoming{x.channel, x.left + x.bytes.size(), {}});
@@ -180,16 +195,22 @@ void link_end::take_part(const part& x, std::size_t size) {
       || x.bytes.size() > whole.left || x.left != whole.left - x.bytes.size())
     throw frame_error{"the fragments of a message do not match"};
   whole.left = x.left;
-  whole.bytes.insert(whole.bytes.end(), x.bytes.begin(), x.bytes.end());
+  whole.bytes.append(reinterpret_cast<const char*>(x.bytes.data()),
+                     x.bytes.size());
+  whole.referred += is_reference ? x.bytes.size() : 0;
   if (whole.left == 0) {
-    const auto done = std::move(whole);
+    auto done = std::move(whole);
     message_.reset();
-    deliver(done.channel, done.bytes);
+    deliver(done.channel, base::shared_bytes::adopt(std::move(done.bytes)),
+            done.referred);
   }
   grant();
 }
 
-void link_end::deliver(std::uint16_t channel, bytes_view bytes) {
+void link_end::deliver(std::uint16_t channel, const base::shared_bytes& bytes,
+                       std::size_t referred) {
+  if (history_ && bytes.size() - referred >= message_history::new_bytes_min)
+    history_->add(message_history::direction::received, bytes, heard_);
   ++counters_.messages_received;
   held_ += bytes.size(); // before: the owner may release them from elsewhere
   if (events_.on_message(channel, bytes))
@@ -232,6 +253,8 @@ void link_end::tick(time_point now) {
     return end(cause::silent, "received nothing from " + who(*theirs_) + " for "
                                 + seconds(limits_.silence_max)
                                 + ": the node hangs, or the network is down");
+  if (history_)
+    history_->tick(now);
   const auto period = intervals_per_measurement * limits_.ping_interval;
   if (now >= next_ping_ || ping_ == 0
       || (now - began_) / period != (before - began_) / period) {
@@ -261,6 +284,7 @@ void link_end::finish(const ending& why, bool tell) {
   queue_.clear();
   waiting_ = 0;
   message_.reset();
+  history_.reset();
   events_.on_end(why);
 }
 
@@ -295,7 +319,8 @@ bool link_end::may_send_part() const noexcept {
 
 bool link_end::has_output() const noexcept {
   return hello_due_ || welcome_due_ || credit_due_ || ping_due_ || pong_due_
-         || ending_due_ || may_send_part();
+         || ending_due_ || may_send_part()
+         || (history_ && history_->has_notice());
 }
 
 void link_end::output(std::vector<std::uint8_t>& to, std::size_t room,
@@ -319,26 +344,63 @@ void link_end::output(std::vector<std::uint8_t>& to, std::size_t room,
   if (std::exchange(credit_due_, false))
     write_frame(to, credit{granted_});
   while (to.size() < room && may_send_part())
-    write_part(to);
+    write_part(to, now);
+  if (history_ && history_->has_notice())
+    write_frame(to, history_->take_notice());
   if (const auto why = std::exchange(ending_due_, std::nullopt))
     write_frame(to, *why);
   check_full();
 }
 
-void link_end::write_part(std::vector<std::uint8_t>& to) {
-  auto& first = queue_.front();
-  const auto* bytes = reinterpret_cast<const std::uint8_t*>(first.bytes.data());
-  const auto size = std::min(first.bytes.size() - sent_of_first_, part_max);
-  const auto left = first.bytes.size() - sent_of_first_ - size;
+void link_end::find_match(bytes_view message) {
+  match_.reset();
+  if (history_ && message.size() >= message_history::new_bytes_min)
+    match_ = history_->find(message, sent_of_first_);
+}
+
+void link_end::write_part(std::vector<std::uint8_t>& to, time_point now) {
+  const auto& first = queue_.front();
+  const bytes_view message{
+    reinterpret_cast<const std::uint8_t*>(first.bytes.data()),
+    first.bytes.size()};
+  if (sent_of_first_ == 0
+      || (match_ && history_
+          && (match_->source.size == 0
+              || !history_->may_refer_to(match_->source))))
+    find_match(message);
+  const auto rest = message.subspan(sent_of_first_);
   const auto before = to.size();
-  write_frame(to, part{first.channel, left, {bytes + sent_of_first_, size}});
+  std::size_t size = 0;
+  if (match_ && match_->at == sent_of_first_) {
+    auto slice = match_->source;
+    size = slice.size = std::min<std::size_t>(slice.size, reference_max);
+    write_frame(to, reference{first.channel, rest.size() - size, slice});
+    match_->at += size;
+    match_->source.offset += size;
+    match_->source.size -= size;
+    referred_of_first_ += size;
+    sent_ += size;
+  } else {
+    size =
+      std::min(match_ ? match_->at - sent_of_first_ : rest.size(), part_max);
+    write_frame(to, part{first.channel, rest.size() - size, rest.first(size)});
+  }
   sent_ += to.size() - before;
   sent_of_first_ += size;
-  if (left != 0)
-    return;
-  waiting_ -= first.bytes.size() + allowance;
+  if (size == rest.size())
+    finish_first(now);
+}
+
+void link_end::finish_first(time_point now) {
+  auto& bytes = queue_.front().bytes;
+  assert(sent_of_first_ == bytes.size() && referred_of_first_ <= bytes.size());
+  waiting_ -= bytes.size() + allowance;
+  if (history_
+      && bytes.size() - referred_of_first_ >= message_history::new_bytes_min)
+    history_->add(message_history::direction::sent,
+                  base::shared_bytes::adopt(std::move(bytes)), now);
   queue_.pop_front();
-  sent_of_first_ = 0;
+  sent_of_first_ = referred_of_first_ = 0;
   ++counters_.messages_sent;
 }
 

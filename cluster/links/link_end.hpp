@@ -4,6 +4,7 @@
 
 #include "cluster/links/frames.hpp"
 #include "cluster/links/hello.hpp"
+#include "cluster/links/message_history.hpp"
 
 #include <chrono>
 #include <cstdint>
@@ -30,6 +31,9 @@ struct link_limits {
   /// Waiting bytes above which the bulk lane says that it is full; it is not
   /// any more with half of them.
   std::size_t bulk_queue_full = 16'777'216;
+  /// Bytes of the bulk lane's `message_history`; 0: it has none. A `hub`
+  /// divides them among its peers.
+  std::size_t history_max = 0;
 };
 
 /// Counts one connection.
@@ -51,10 +55,11 @@ public:
   virtual std::optional<ending> judge(const hello& theirs, hello& own) = 0;
   /// Both sides have accepted each other: messages flow from now on.
   virtual void on_up(const hello& theirs) = 0;
-  /// @param bytes  borrowed until this returns.
+  /// @param bytes  borrowed until this returns, unless they are `kept()`.
   /// @returns whether the owner is done with them; if not, it says so with
   ///          `link_end::release`, and the bulk lane takes less until then.
-  virtual bool on_message(std::uint16_t channel, bytes_view bytes) = 0;
+  virtual bool on_message(std::uint16_t channel,
+                          const base::shared_bytes& bytes) = 0;
   /// The bulk lane has more waiting than it should, or has not any more.
   virtual void on_full(bool full) = 0;
   /// Nothing follows but what `output` still has to say to the peer.
@@ -106,6 +111,9 @@ public:
   links::lane lane() const noexcept { return own_.lane; }
   std::size_t waiting() const noexcept { return waiting_; }
   const link_counters& counters() const noexcept { return counters_; }
+  std::size_t history_bytes() const noexcept {
+    return history_ ? history_->kept_bytes() : 0;
+  }
 
 private:
   enum class phase : std::uint8_t {
@@ -122,18 +130,24 @@ private:
   struct incoming {
     std::uint16_t channel = 0;
     std::uint64_t left = 0;
-    std::vector<std::uint8_t> bytes;
+    std::string bytes;
+    std::size_t referred = 0; ///< bytes that came as references
   };
 
   void take(bytes_view frame, time_point now);
-  void take_part(const part& x, std::size_t size);
+  /// @param cost  in credit.
+  void take_part(const part& x, std::size_t cost, bool is_reference);
   void take_hello(const hello& x);
-  void deliver(std::uint16_t channel, bytes_view bytes);
+  void deliver(std::uint16_t channel, const base::shared_bytes& bytes,
+               std::size_t referred);
   void come_up();
   void finish(const ending& why, bool tell);
   void grant();
   bool may_send_part() const noexcept;
-  void write_part(std::vector<std::uint8_t>& to);
+  void write_part(std::vector<std::uint8_t>& to, time_point now);
+  /// Sets `match_` to the next run of the first message that the peer has.
+  void find_match(bytes_view message);
+  void finish_first(time_point now);
   void check_full();
 
   link_events& events_;
@@ -146,10 +160,13 @@ private:
 
   std::vector<std::uint8_t> partial_; ///< the beginning of a frame
   std::optional<incoming> message_;
+  std::optional<message_history> history_; ///< if both ends keep one
 
   std::deque<outgoing> queue_;
-  std::size_t sent_of_first_ = 0; ///< bytes of the first in `queue_`
-  std::size_t waiting_ = 0;       ///< bytes in `queue_`, with an allowance
+  std::size_t sent_of_first_ = 0;     ///< bytes of the first in `queue_`
+  std::size_t referred_of_first_ = 0; ///< those of them sent as references
+  std::optional<message_history::match> match_;
+  std::size_t waiting_ = 0; ///< bytes in `queue_`, with an allowance
   bool full_ = false;
 
   // What is to be said before messages: at most one of each.

@@ -225,7 +225,7 @@ private:
   }
   bool on_message(links::node_id /*peer*/, links::lane /*x*/,
                   std::uint16_t /*channel*/,
-                  links::bytes_view /*bytes*/) override {
+                  const base::shared_bytes& /*bytes*/) override {
     return true; // for a member
   }
   void on_full(links::node_id /*peer*/, bool /*full*/) override {}

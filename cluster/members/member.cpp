@@ -40,6 +40,7 @@ links::hub_options links_of(const member_options& from) {
   made.bind = from.bind;
   made.certificates = from.certificates;
   made.limits.ping_interval = made.limits.silence_max / 4;
+  made.limits.history_max = std::size_t{32} << 20;
   return made;
 }
 
@@ -525,7 +526,8 @@ void member::on_unreachable(links::node_id peer, links::lane /*x*/,
 }
 
 bool member::on_message(links::node_id peer, links::lane x,
-                        std::uint16_t channel, links::bytes_view bytes) {
+                        std::uint16_t channel,
+                        const base::shared_bytes& bytes) {
   try {
     if (take_node_message(peer, kind_in(channel), bytes))
       return true;

@@ -157,7 +157,7 @@ private:
   void on_unreachable(links::node_id peer, links::lane x,
                       const links::ending& why) override;
   bool on_message(links::node_id peer, links::lane x, std::uint16_t channel,
-                  links::bytes_view bytes) override;
+                  const base::shared_bytes& bytes) override;
   void on_full(links::node_id peer, bool full) override;
   void log(links::severity how, std::string_view line) override;
 

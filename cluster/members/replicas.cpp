@@ -149,12 +149,13 @@ void replicas::send_letters() {
 // ---- from other threads ----------------------------------------------------
 
 void replicas::receive(node_id from, std::uint16_t channel,
-                       protocol::bytes_view bytes, bool owed) {
+                       const base::shared_bytes& bytes, bool owed) {
+  auto kept = bytes.kept();
   bool first = false;
   {
     const std::lock_guard lock(mutex_);
     first = received_.empty();
-    received_.push_back({from, channel, {bytes.begin(), bytes.end()}, owed});
+    received_.push_back({from, channel, std::move(kept), owed});
   }
   if (!first)
     return;

@@ -96,7 +96,7 @@ public:
   /// From another node, which sent it to `channel`. Any thread.
   /// @param owed  `post::taken` is to tell when the reactor is done with it.
   void receive(shard::node_id from, std::uint16_t channel,
-               protocol::bytes_view bytes, bool owed = false);
+               const base::shared_bytes& bytes, bool owed = false);
   /// What was on its way to `peer` may be lost. Any thread.
   void link_came_up(shard::node_id peer, links::lane in = links::lane::bulk);
   /// `peer`, which is down, has lost its disk: where a shard is led here it is
@@ -161,7 +161,7 @@ private:
   struct received {
     shard::node_id from;
     std::uint16_t channel;
-    std::vector<std::uint8_t> bytes;
+    base::shared_bytes bytes;
     bool owed;
   };
 

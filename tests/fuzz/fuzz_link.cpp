@@ -25,7 +25,8 @@ struct events final : link_events {
     check(!up && !ended);
     up = true;
   }
-  bool on_message(std::uint16_t, bytes_view bytes) override {
+  bool on_message(std::uint16_t,
+                  const troupe::base::shared_bytes& bytes) override {
     check(up && !ended && bytes.size() <= message_max);
     return bytes.size() % 2 == 0;
   }

@@ -129,7 +129,8 @@ BOOST_AUTO_TEST_CASE(a_node_that_says_another_name_than_its_certificate) {
       return std::nullopt;
     }
     void on_up(connection&, const hello&) override {}
-    bool on_message(connection&, std::uint16_t, bytes_view) override {
+    bool on_message(connection&, std::uint16_t,
+                    const troupe::base::shared_bytes&) override {
       return true;
     }
     void on_full(connection&, bool) override {}

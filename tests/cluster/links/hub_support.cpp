@@ -116,7 +116,7 @@ void test_node::on_unreachable(node_id peer, lane x, const ending& why) {
 }
 
 bool test_node::on_message(node_id, lane x, std::uint16_t channel,
-                           bytes_view bytes) {
+                           const troupe::base::shared_bytes& bytes) {
   if (taker)
     return taker(x, channel, bytes);
   const std::lock_guard lock(mutex);

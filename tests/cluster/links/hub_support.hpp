@@ -78,7 +78,7 @@ public:
                       const cluster::links::ending& why) override;
   bool on_message(cluster::links::node_id peer, cluster::links::lane x,
                   std::uint16_t channel,
-                  cluster::links::bytes_view bytes) override;
+                  const troupe::base::shared_bytes& bytes) override;
   void on_full(cluster::links::node_id peer, bool full) override;
   void log(cluster::links::severity how, std::string_view line) override;
 

@@ -43,7 +43,7 @@ struct noted_end final : cluster::links::link_events {
   }
   void on_up(const cluster::links::hello& theirs) override { up = theirs; }
   bool on_message(std::uint16_t channel,
-                  cluster::links::bytes_view x) override {
+                  const troupe::base::shared_bytes& x) override {
     received.emplace_back(channel, std::string{x.begin(), x.end()});
     return !holds;
   }

@@ -28,7 +28,8 @@ struct side final : link_events {
 
   std::optional<ending> judge(const hello& theirs, hello& own) override;
   void on_up(const hello& theirs) override;
-  bool on_message(std::uint16_t channel, bytes_view bytes) override;
+  bool on_message(std::uint16_t channel,
+                  const troupe::base::shared_bytes& bytes) override;
   void on_full(bool) override {}
   void on_end(const ending&) override;
   void send();
@@ -175,7 +176,8 @@ void side::send() {
     ++sent;
 }
 
-bool side::on_message(std::uint16_t channel, bytes_view bytes) {
+bool side::on_message(std::uint16_t channel,
+                      const troupe::base::shared_bytes& bytes) {
   std::uint32_t number = 0;
   std::memcpy(&number, bytes.data(), sizeof number);
   BOOST_TEST_REQUIRE(number == received);

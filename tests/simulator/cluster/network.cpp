@@ -48,7 +48,8 @@ struct network::side final : cluster::links::link_events {
     ++all.came_up;
     all.events_.on_link_up(node, peer, theirs);
   }
-  bool on_message(std::uint16_t channel, bytes_view bytes) override {
+  bool on_message(std::uint16_t channel,
+                  const troupe::base::shared_bytes& bytes) override {
     ++all.letters;
     all.events_.on_letter(node, peer, channel, bytes);
     return true;
