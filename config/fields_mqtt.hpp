@@ -25,7 +25,8 @@ inline const auto fields<mqtt> = field_list{
     {byte_size{32}, 256_MB},
     reload::hot,
     "Maximum size of a packet from a client, including the fixed header. MQTT "
-    "5 clients are told the limit. A larger packet closes the connection."},
+    "5 clients are told the limit. A larger packet closes the connection. "
+    "A cluster allows at most 8MB."},
   field{&mqtt::max_connect_size,
         "max_connect_size",
         {1_KB, 256_MB},

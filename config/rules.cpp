@@ -1,6 +1,7 @@
 #include "config/rules.hpp"
 
 #include "base/cluster_version.hpp"
+#include "base/message_size.hpp"
 #include "base/tenant_name.hpp"
 #include "config/auto_subscribe.hpp"
 #include "config/cluster_nodes.hpp"
@@ -491,9 +492,33 @@ void checker::cluster() {
   for (auto& [key, text] : cluster_problems(s_))
     if (!is_wrong(key))
       problems_.push_back(about(key, std::move(text)));
+  auto lowered = s_;
+  for (auto& [key, text] : lower_packet_sizes(lowered))
+    problems_.push_back(about(key, std::move(text)));
 }
 
 } // namespace
+
+std::map<std::string, std::string> lower_packet_sizes(settings& values) {
+  constexpr byte_size most{base::cluster_packet_max};
+  std::map<std::string, std::string> lowered;
+  const auto lower = [&](const std::string& section, byte_size& size) {
+    if (!values.cluster.enable || size.count <= most.count)
+      return;
+    lowered[section + ".max_packet_size"] =
+      print(size) + " is more than a cluster can carry without delaying other "
+      + "clients: choose " + print(most)
+      + " or less, and send larger files in parts";
+    size = most;
+  };
+  lower("mqtt", values.mqtt.max_packet_size);
+  for_each_kind(values.listeners, [&](auto kind, auto& all) {
+    for (auto& [name, x] : all)
+      if (auto& size = x.common.max_packet_size)
+        lower(listener_section(kind, name), *size);
+  });
+  return lowered;
+}
 
 void check_rules(const settings& s, const origin_map& origins,
                  std::vector<problem>& problems,

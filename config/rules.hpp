@@ -18,4 +18,9 @@ void check_rules(const settings& s, const origin_map& origins,
                  std::vector<problem>& problems,
                  std::vector<problem>& warnings);
 
+/// On a node of a cluster, lowers each `max_packet_size` that is larger than
+/// the cluster can carry.
+/// @returns the key of each one, and why its value is not allowed.
+std::map<std::string, std::string> lower_packet_sizes(settings& values);
+
 } // namespace troupe::config

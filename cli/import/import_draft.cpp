@@ -2,6 +2,7 @@
 
 #include "admin/operations/access/api_keys.hpp"
 #include "auth/acl.hpp"
+#include "base/message_size.hpp"
 #include "base/text_file.hpp"
 #include "config/load.hpp"
 #include "config/text.hpp"
@@ -11,6 +12,7 @@
 #include "server/text/text.hpp"
 
 #include <algorithm>
+#include <format>
 #include <stdexcept>
 
 namespace troupe::cli {
@@ -355,7 +357,28 @@ void import_draft::settle_certificates(const config::settings& all) {
     attempt(config::listener_kind::wss, name, one_by_one.listeners.wss, x);
 }
 
+// The file may serve a cluster later, even if it has no `[cluster]` yet.
+void import_draft::lower_packet_sizes() {
+  const auto most = config::print(config::byte_size{base::cluster_packet_max});
+  for (auto& [key, x] : settings_) {
+    if (!key.ends_with(".max_packet_size"))
+      continue;
+    auto text = x.toml;
+    std::erase(text, '"');
+    const auto size = config::read_bytes(text);
+    if (!size || size->count <= base::cluster_packet_max)
+      continue;
+    x.toml = config::quoted(most);
+    leave_out(x.from,
+              std::format("{} is written as {} instead of {}, because a "
+                          "cluster carries no larger packets; on a "
+                          "single node, you may raise it to 256MB",
+                          key, most, config::print(*size)));
+  }
+}
+
 void import_draft::settle() {
+  lower_packet_sizes();
   for (;;) {
     disable_closed_listeners();
     config::sources from;

@@ -157,6 +157,7 @@ private:
   /// @returns whether the draft has changed.
   bool refuse(const std::string& key, const std::string& why);
   import_place place_of(const std::string& section) const;
+  void lower_packet_sizes();
   void disable_closed_listeners();
   void settle_certificates(const config::settings& all);
 

@@ -11,6 +11,7 @@
 #include "actors/shards/reactor_calls.hpp"
 #include "actors/shards/shard_actor.hpp"
 #include "actors/shards/split/node_switch.hpp"
+#include "base/message_size.hpp"
 #include "devices/topics.hpp"
 #include "protocol/hash.hpp"
 #include "protocol/origin.hpp"
@@ -181,8 +182,9 @@ std::vector<std::size_t> node_port::publish(std::span<publication> what,
     std::string room;
     const auto where =
       destination_of(what[i], rewrites.get(), node_.shared(), room);
-    if (!where) {
+    if (!where)
       what[i].unjudged = where.error().message;
+    if (!where || !what[i].unjudged.empty()) {
       --open;
       continue;
     }
@@ -327,6 +329,15 @@ protocol::origin node_port::new_origin() const {
 
 std::string node_port::device_group_path(std::string_view id) const {
   return node_.shared().devices->catalog.path_of(id);
+}
+
+std::string node_port::size_refusal(const protocol::message& message) const {
+  const auto size = message.payload().size() + message.properties().size();
+  if (size <= base::cluster_packet_max || !clustered())
+    return {};
+  return "the message has " + std::to_string(size)
+         + " bytes, but a cluster carries at most "
+         + std::to_string(base::cluster_packet_max);
 }
 
 bool node_port::is_of_full_tenant(std::string_view topic) const {

@@ -368,7 +368,8 @@ changed_settings::differences(const changed_settings& other) const {
 
 config::settings
 changed_settings::laid_over(config::settings configured,
-                            std::vector<std::string>& problems) const {
+                            std::vector<std::string>& problems,
+                            std::vector<std::string>* lowered) const {
   if (sections_.empty())
     return configured;
   for (const auto& x : sections_) {
@@ -383,6 +384,9 @@ changed_settings::laid_over(config::settings configured,
     if (has_section(configured, section))
       assign(configured, section, x.value().at("values").as_object(), problems);
   }
+  for (const auto& [key, text] : config::lower_packet_sizes(configured))
+    if (lowered != nullptr)
+      lowered->push_back(key + ": " + text);
   if (!problems.empty())
     return configured;
   std::vector<config::problem> between;

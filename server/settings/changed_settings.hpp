@@ -71,8 +71,12 @@ public:
   /// Changes of a listener that is not configured any more are passed over.
   /// @param problems  gets a line for each mistake; the result is not usable
   ///                  then.
+  /// @param lowered   gets a line for each packet size that is too large for a
+  ///                  cluster. A single node or an earlier release may have
+  ///                  stored it, so the result has the largest size instead.
   config::settings laid_over(config::settings configured,
-                             std::vector<std::string>& problems) const;
+                             std::vector<std::string>& problems,
+                             std::vector<std::string>* lowered = nullptr) const;
 
   /// `{"retainer":{"is":"changed","values":{"enable":false}}}`; a listener may
   /// also be `created` or `removed`. Has secrets.

@@ -29,6 +29,14 @@ std::string section_of(const actors::listener_options& x) {
   return "listeners." + std::string{x.kind_name()} + '.' + x.name;
 }
 
+std::vector<std::string> lowered_sizes(const changed_settings& changes,
+                                       const config::settings& configured) {
+  std::vector<std::string> ignored;
+  std::vector<std::string> lowered;
+  changes.laid_over(configured, ignored, &lowered);
+  return lowered;
+}
+
 /// Values that a file may have, but that could stop all nodes or lock all
 /// operators out at once.
 void add_risks(const config::settings& now, const config::settings& next,
@@ -122,9 +130,15 @@ shared_settings::check(const changed_settings& changes) const {
   problems found;
   if (changes.differences(wanted_).empty())
     return found;
-  const auto next = changes.laid_over(configured_, found);
+  problems too_large;
+  const auto next = changes.laid_over(configured_, found, &too_large);
   if (found.empty())
     found = change_(next, false);
+  // A size that is stored already does not hold up other changes.
+  const auto stored = lowered_sizes(wanted_, configured_);
+  for (auto& x : too_large)
+    if (!has(stored, x))
+      found.push_back(std::move(x));
   std::erase_if(found, [this](const auto& x) { return has(problems_, x); });
   add_risks(noted_, next, changes.keys(), found);
   return found;
@@ -157,6 +171,9 @@ void shared_settings::follow(bool is_start) {
   problems_ = attempt(wanted_);
   for (const auto& x : problems_)
     log_.error("config", "cluster-wide changes are not in force: " + x);
+  for (const auto& x : lowered_sizes(wanted_, configured_))
+    log_.warning("config",
+                 "a cluster-wide change is lowered to the limit: " + x);
   problems ignored;
   if (problems_.empty()) {
     refuses_clients_ = false;

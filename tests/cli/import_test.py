@@ -124,7 +124,7 @@ class Mosquitto(InFolder):
         got = self.settings()
         self.assertFalse(got["allow_anonymous"])
         self.assertEqual({"max_inflight": 65535, "max_mqueue_len": 5000,
-                          "max_packet_size": "256MB", "copy_per_subscription": "mqtt5",
+                          "max_packet_size": "8MB", "copy_per_subscription": "mqtt5",
                           "session_expiry_interval": "14d", "max_session_expiry_interval": "14d"},
                          got["mqtt"])
         tcp, ssl = (got["listeners"][x]["default"] for x in ("tcp", "ssl"))
@@ -260,7 +260,7 @@ class Emqx(InFolder):
     def test_files_are_put_together(self) -> None:
         said = self.bring("emqx", *self.files())
         got = self.settings()
-        self.assertEqual({"max_packet_size": "10MB", "session_owner_check": False,
+        self.assertEqual({"max_packet_size": "8MB", "session_owner_check": False,
                           "retry_interval": "30s", "offline_qos0": True,
                           "copy_per_subscription": "all",
                           "max_mqueue_len": "infinity"}, got["mqtt"])

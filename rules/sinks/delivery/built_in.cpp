@@ -159,7 +159,7 @@ public:
     to.parts[part::payload] = payload_.text().source().empty()
                                 ? to_json(output)
                                 : connectors::render_payload(
-                                  payload_.text(), "payload", output, memory);
+                                    payload_.text(), "payload", output, memory);
     to.parts[part::qos] = qos_.render(output, memory);
     if (!to.parts[part::qos])
       to.parts[part::qos] = inherited_qos(to, memory);
@@ -316,6 +316,7 @@ outcome republisher::operator()(shard_port& to, std::span<const record> what,
           .received_at = now,
           .origin = *x[part::origin]}),
        when.delay_seconds, when.delay_seconds == 0, true, true});
+    all.back().unjudged = to.size_refusal(*all.back().message);
     all.back().is_reply = one.at.sequence != 0;
     all.back().writer = {one.at.shard, one.at.leader_term};
   }

@@ -43,7 +43,7 @@ public:
     bool may_rewrite = false;
     /// Set by `publish`: why a validation could not judge the message, or a
     /// rewrite rule has refused it. It is not published then, and another try
-    /// does not help.
+    /// does not help. The caller may set it too, to the `size_refusal`.
     std::string unjudged{};
     /// Set by `publish`: a full disk or a quota has refused the message.
     bool lacks_room = false;
@@ -120,6 +120,10 @@ public:
   /// Whether the topic is a tenant's that has used up its share of the disk.
   virtual bool is_of_full_tenant(std::string_view /*topic*/) const {
     return false;
+  }
+  /// Why a new message is too large to be published; empty if it is not.
+  virtual std::string size_refusal(const protocol::message& /*message*/) const {
+    return {};
   }
   /// The history of this node's data, for the fences in targets.
   virtual base::cluster_history data_history() const { return {}; }
