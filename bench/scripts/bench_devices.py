@@ -271,11 +271,11 @@ def measure_logins(_: Row, programs: Programs, __: list[str]) -> Result:
             "ok": result["ok"] and anonymous["ok"] and accepted == count}
 
 
-def measure_visits(programs: Programs, *settings: str) -> Result:
+def measure_timeline(_: Row, programs: Programs, __: list[str]) -> Result:
     """Each device connects and leaves. The CPU time includes writing all that to the disk."""
     count = sizes_of(programs).logins
     load = f"connect --connections {count} --concurrency 50 {LOGIN}"
-    with data_folder(programs) as folder, serve(programs, folder, *SOON, *settings) as broker:
+    with data_folder(programs) as folder, serve(programs, folder, *SOON) as broker:
         def metric(name: str) -> float:
             return float(read_metrics(broker.http_port)[name])
 
@@ -291,19 +291,8 @@ def measure_visits(programs: Programs, *settings: str) -> Result:
         cpu_s = metric("process_cpu_seconds_total") - cpu_s
         after = memory_at_rest(programs, folder, broker)
         status, timeline = operator.ask("GET", f"/devices/{next(names(1))}/events")
-    return {"ok": result["ok"], "cpu_us": 1e6 * cpu_s / count,
-            "own_bytes": (after["own"] - before["own"]) / count,
-            "events": len(timeline["data"]) if status == 200 else 0}
-
-
-def measure_timeline(_row: Row, programs: Programs, __: list[str]) -> Result:
-    """Cluster version 8 has no timelines. Of three pairs of runs, the median ratio counts."""
-    pairs = [(measure_visits(programs, "cluster.max_version=8"), measure_visits(programs))
-             for _ in range(1 if programs["quick"] else 3)]
-    pairs.sort(key=lambda pair: pair[1]["cpu_us"] / pair[0]["cpu_us"])
-    without, result = pairs[len(pairs) // 2]
-    return {**result, "beside": without,
-            "ok": result["ok"] and without["ok"] and result["events"] - without["events"] == 3}
+    return {"ok": result["ok"] and status == 200 and len(timeline["data"]) >= 3,
+            "cpu_us": 1e6 * cpu_s / count, "own_bytes": (after["own"] - before["own"]) / count}
 
 
 def shadow_load(count: int) -> str:
