@@ -14,7 +14,6 @@ from tests.support.api import Api, administrator
 from tests.support.broker import Broker, ConfiguredBroker, troupe
 from tests.support.client import Client
 from tests.support.tenants import ANY_CLAIMS
-from tests.support.versions import AS_OLD
 from tests.support.waiting import eventually
 
 BUILT_IN = "password_based:built_in_database"
@@ -225,13 +224,6 @@ class InTheFile(WithService):
             self.assertEqual(bool(problem), bool(checked.returncode), checked.stderr)
             self.assertIn(problem, checked.stderr)
             self.assertNotIn(JWT["secret"], checked.stdout + checked.stderr)
-
-    def test_only_the_file_works_below_cluster_version_7(self) -> None:
-        self.use(ConfiguredBroker(
-            table("authentication", self.service.authenticator()), AS_OLD, http=True))
-        self.assertEqual(ACCEPTED, self.log_in())
-        self.assertIn("needs cluster version 7",
-                      self.api.post("/authentication", JWT, 409)["message"])
 
 
 if __name__ == "__main__":

@@ -29,7 +29,6 @@ from tests.support.disk_faults import CLOCK_AHEAD_S, DiskFaults
 from tests.support.paths import ROOT
 from tests.support.tenants import OPEN_HEAD_OFFICE
 from tests.support.tiers import long_tier
-from tests.support.versions import AS_OLD
 from tests.support.waiting import PATIENCE, eventually, wait_until
 
 PART = 256 << 10
@@ -385,14 +384,6 @@ class OwnBrokers(unittest.TestCase):
             self.assertLess(broker.metric("troupe_devices_file_bytes_sent") - sent, 128 * MB)
             for _ in range(255):
                 self.assertTrue(block == response.read(MB))
-
-    def test_files_are_refused_below_their_cluster_version(self) -> None:
-        _, api = self.start(AS_OLD)
-        for method, path in (("GET", "/files"), ("GET", "/files/a"), ("DELETE", "/files/a"),
-                             ("GET", "/files/a/download"), ("PUT", "/files/a")):
-            status, refusal, _ = api.ask(method, path, b"x" if method == "PUT" else None)
-            self.assertEqual(409, status, path)
-            self.assertRegex(refusal["message"], r"needs cluster version 8.*cluster\.max_version")
 
 
 @long_tier

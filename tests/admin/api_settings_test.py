@@ -9,7 +9,6 @@ from tests.support.api import Api, administrator
 from tests.support.broker import Broker, ConfiguredBroker
 from tests.support.client import Client, TlsClient
 from tests.support.tls_files import TlsFiles
-from tests.support.versions import AS_OLD
 
 ANY_PORT = "127.0.0.1:0"
 FILE = f'[listeners.tcp.old]\nbind = "{ANY_PORT}"\nmax_connections = 7\n'
@@ -73,16 +72,10 @@ class Settings(unittest.TestCase):
         self.api.delete("/listeners/tcp:new", 404)
         self.assertEqual({}, self.api.get("/configs_changed")["sections"])
 
-    def test_settings_that_older_nodes_lack_wait_for_their_cluster_version(self) -> None:
-        self.broker = Broker(AS_OLD, http=True)
-        self.key = administrator(self.broker)
-        self.enter()
-        self.assertIn("cluster version 7", self.create(409, namespace="a")["message"])
-        self.create(409, type="ssl", ssl_options={"national": True})
-        made = self.create(namespace="")
-        self.api.put("/listeners/tcp:new", {**made, "namespace": "a"}, 409)
-        self.api.put("/listeners/tcp:new", {**made, "mountpoint": "site/"})
-        self.assertNotIn("namespace", str(self.api.get("/configs_changed")))
+    def test_a_listener_can_be_created_from_a_copy_with_its_defaults(self) -> None:
+        made = self.create(namespace="", zone="default")
+        changed = self.api.put("/listeners/tcp:new", {**made, "mountpoint": "site/"})
+        self.assertEqual(("", "site/"), (changed["namespace"], changed["mountpoint"]))
 
     def test_a_change_wins_over_the_file_which_has_the_rest(self) -> None:
         self.api.put("/listeners/tcp:old", {"max_connections": 9})

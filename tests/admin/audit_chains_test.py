@@ -12,14 +12,16 @@ from tests.support.broker import Broker, troupe
 from tests.support.client import Client
 from tests.support.devices import Registry
 from tests.support.tenants import OPEN_HEAD_OFFICE
+from tests.support.versions import PREVIOUS_PROGRAM, needs_old_data
 from tests.support.waiting import PATIENCE, eventually
 
 SETTINGS = ("allow_anonymous=true", "shards.count=2", OPEN_HEAD_OFFICE)
 
 
 class Chains(unittest.TestCase):
-    def start(self, *settings: str, data_dir: object = None) -> None:
-        self.broker = self.enterContext(Broker(*SETTINGS, *settings, http=True, data_dir=data_dir))
+    def start(self, *settings: str, data_dir: object = None, program: str | None = None) -> None:
+        self.broker = self.enterContext(
+            Broker(*SETTINGS, *settings, http=True, data_dir=data_dir, program=program))
         if data_dir is None:
             self.key = administrator(self.broker)
         self.api = self.enterContext(Api(self.broker, self.key))
@@ -124,18 +126,6 @@ class Chains(unittest.TestCase):
         self.assertEqual([1, 1], [len(entries(self.api, f"device={x}"))
                                   for x in ("till-4321", names[-1])])
 
-    def test_the_role_auditor_and_lists_of_targets_wait_for_cluster_version_11(self) -> None:
-        self.start("cluster.max_version=10")
-        root = self.enterContext(log_in(self.broker))
-        root.post("/api_key", {"name": "siem", "role": "auditor"}, 409)
-        root.post("/users", {"username": "ida", "password": "long enough", "role": "auditor"}, 409)
-        root.put("/api_key/tests", {"role": "auditor"}, 409)
-        root.put("/users/root", {"role": "auditor"}, 409)
-        root.post("/api_key", {"name": "siem", "role": "ns:north::auditor"}, 400)
-        send_commands(self.api, range(3))
-        root.post("/clients/kickout/bulk", ["a", "b"], 204)
-        self.assertEqual([], [x for x in entries(root) if "topics" in x or "devices" in x])
-
     def test_an_auditor_does_not_see_the_payload_of_a_deleted_message(self) -> None:
         self.start()
         auditor = self.enterContext(api_with_key(self.broker, "siem", "--role", "auditor"))
@@ -225,14 +215,21 @@ class Chains(unittest.TestCase):
         self.assertIn("who", self.api.get("/audit?user=bob", 400)["message"])
         self.assertRegex(self.broker.ctl("audit", "list").stdout, r"user create\W+bob")
 
+    def test_a_start_takes_over_the_files_once(self) -> None:
+        self.start()
+        self.check_import()
+
+    @needs_old_data
     def test_an_upgrade_takes_over_the_records_and_files_once(self) -> None:
-        self.start("cluster.max_version=9")
+        self.start("cluster.max_version=9", program=PREVIOUS_PROGRAM)
+        self.check_import()
+
+    def check_import(self) -> None:
         self.ban("thief")
-        self.api.get("/audit/status", 409)
         before = [x["id"] for x in entries(self.api)]
         self.assertEqual(0, self.broker.end())
         data = self.broker.data_dir
-        # Only the records have the first entry, and only a rotated file has the oldest ones.
+        # Only shard 0 has the first entry, and only a rotated file has the oldest ones.
         (data / "audit.jsonl").write_text((data / "audit.jsonl").read_text().split("\n", 1)[1])
         at = "2020-01-01T00:00:00.000Z"
         old = [f"{at}-{1_000_000_001 + i}-0123abcd" for i in range(12_000)]

@@ -53,20 +53,13 @@ class Directory(unittest.TestCase):
         self.broker.reload(ldap_section(self.directory.port, roles=["viewer=*"]))
         self.assertEqual("viewer", self.login("dora")["role"])
 
-    def test_an_auditor_reads_the_log_once_all_nodes_know_the_role(self) -> None:
+    def test_an_auditor_reads_the_log_and_changes_nothing(self) -> None:
         section = ldap_section(self.directory.port,
                                roles=[f"auditor={group_dn('auditors')}", "administrator=*"])
         self.broker.reload(section)
         bob = self.session("bob")
         self.assertTrue(bob.get("/audit?who=ldap:bob")["data"])
         bob.post("/banned", {"as": "clientid", "who": "x"}, 403)
-
-        self.broker = self.enterContext(ConfiguredBroker(
-            ldap_section(self.directory.port), "cluster.max_version=10", http=True))
-        as_administrator = self.session("ann")
-        self.broker.reload(section)
-        self.assertIn("the role auditor", self.login("ann", 409)["message"])
-        as_administrator.get("/audit", 401)
 
     def test_a_group_counts_through_other_groups_and_in_any_spelling(self) -> None:
         team, unit, north = map(group_dn, ("team", "unit", "Ops\\, North"))

@@ -9,7 +9,6 @@ from typing import Any
 from tests.support.api import Api, administrator, log_in
 from tests.support.broker import ConfiguredBroker
 from tests.support.operators import PASSWORD, current_step, login, totp_code, wrong_code
-from tests.support.versions import AS_OLD
 from tests.support.waiting import eventually
 
 TOTP = {"mechanism": "totp"}
@@ -111,17 +110,6 @@ class Totp(LoginCase):
         self.broker.ask("user", "mfa", "ann", "disable")
         for name in ("ann", "bob"):
             self.enrol(name)
-
-    def test_nothing_new_is_stored_before_an_upgrade_is_finalized(self) -> None:
-        self.start(AS_OLD)
-        for refusal in (
-                self.root.post("/users/bob/mfa", TOTP, 409),
-                self.root.post("/api_key", {"name": "k", "role": "ns:north::viewer"}, 409)):
-            self.assertIn("needs cluster version 7", refusal["message"])
-        self.broker.reload('[dashboard]\npassword_expired_time = "1h"\n')
-        self.assertNotIn("password_expire_in_seconds", login(self.broker, "bob"))
-        self.broker.reload('[dashboard]\ndefault_mfa = "totp"\n')
-        self.assertIn("needs cluster version 7", login(self.broker, "bob", 409)["message"])
 
 
 class PasswordExpiry(LoginCase):

@@ -23,7 +23,6 @@ from tests.support.paths import ROOT
 from tests.support.targets.threaded_server import web_server
 from tests.support.tenants import USERS, listeners_of
 from tests.support.tiers import long_tier
-from tests.support.versions import PREVIOUS_PROGRAM, previous_settings
 from tests.support.waiting import eventually
 
 #: The last words of the commands that change nothing.
@@ -366,26 +365,6 @@ class Larger(Case):
         self.assertEqual(4, ended.returncode)
         self.assertIn("- connections: at least 3\n", ended.stdout)
         self.assertIn("Node c is missing from these numbers", ended.stdout)
-
-    @unittest.skipUnless(PREVIOUS_PROGRAM, "TROUPE_PREVIOUS_PROGRAM is not set")
-    def test_the_last_release_never_runs_a_dry_run(self) -> None:
-        cluster = self.enterContext(
-            Cluster(TOLERATE_SLOW_DISKS, TOLERATE_STALLS, *previous_settings(), start=False))
-        self.broker, *older = cluster.nodes
-        self.broker.start()
-        for node in older:
-            node.start(program=PREVIOUS_PROGRAM)
-        for node in cluster.nodes:
-            node.wait_until_ready()
-        client = self.client("atm", at=older[0])
-        refused = older[0].ctl("listeners", "stop", "tcp:default", "--dry-run")
-        if refused.returncode == 0:
-            self.skipTest("the last release has dry runs")
-        self.assertIn("does not know the command", refused.stderr)
-        self.check("--node b listeners stop tcp:default", {"connections": 1})
-        self.check("--node b clients kick atm", {"connections": 1})
-        self.check("cluster drain b", {"connections": 1})
-        client.ping()
 
 
 if __name__ == "__main__":

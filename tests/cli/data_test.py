@@ -269,12 +269,9 @@ class RestoreTest(InFolder):
         (self.folder / "new/restoring").touch()
         self.serve_refuses(self.folder / "new", "did not finish")
 
-    def test_a_drill_has_an_alarm_and_refuses_an_older_cluster_version(self):
+    def test_a_drill_has_an_alarm(self):
         new = self.folder / "new"
         self.ended(troupe("restore", "--drill", self.copy, "--data-dir", new), 0, "drill")
-        self.ended(troupe("serve", "--data-dir", new, "--set", "cluster.max_version=8",
-                          "--set", "listeners.tcp.default.bind=127.0.0.1:0",
-                          "--set", "http.enable=false"), EXIT_STORAGE, "max_version")
         with Broker("shards.count=2", data_dir=new) as broker:
             self.assertIn("restore_drill", [x["name"] for x in broker.ask("alarms")])
 

@@ -24,7 +24,7 @@ from tests.support.operators import PASSWORD, login
 from tests.support.packets import Will
 from tests.support.tenants import ANY_CLAIMS
 from tests.support.tiers import long_tier
-from tests.support.versions import PREVIOUS_PROGRAM, newest_version_of
+from tests.support.versions import PREVIOUS_PROGRAM, needs_old_data, newest_version_of
 from tests.support.waiting import PATIENCE, wait_until
 
 EXIT_FAILURE, EXIT_USAGE, EXIT_CONFIGURATION, EXIT_UNAVAILABLE, EXIT_STORAGE = 1, 2, 3, 4, 5
@@ -267,9 +267,10 @@ class SingleNodeTest(EncryptionCase):
                         {x["who"] for x in export_changes(self.data, "--key-file", self.keys)})
 
     @long_tier
-    def test_audit_files_stay_plain_while_a_rollback_is_possible(self) -> None:
+    @needs_old_data
+    def test_plain_audit_files_of_old_data_are_encrypted_at_its_first_start(self) -> None:
         self.create_key(self.keys)
-        broker = self.start(self.key_setting, "cluster.max_version=9")
+        broker = self.start(self.key_setting, "cluster.max_version=9", program=PREVIOUS_PROGRAM)
         administrator(broker)
         backup, restored = self.folder / "backup", self.folder / "restored"
         broker.ask("backup", backup)
@@ -280,6 +281,9 @@ class SingleNodeTest(EncryptionCase):
         self.run_troupe("restore", backup, "-d", restored, "--key-file", self.keys)
         for directory in (self.data, restored):
             self.assertIn(b"api-key create", (directory / "audit.jsonl").read_bytes())
+            broker = self.start(self.key_setting, data=directory)
+            self.assertEqual(1, len(broker.ask("audit", "list", "--path", "api-key create")))
+            self.assertTrue((directory / "audit.jsonl").read_bytes().startswith(MARK))
 
     def test_a_wrong_or_missing_key_is_named_and_changes_nothing(self) -> None:
         key = self.create_key(self.keys)
@@ -530,29 +534,6 @@ class KeylessNodeTest(EncryptionCase):
 @long_tier
 @unittest.skipUnless(os.environ.get("TROUPE_TEST_RAFT") == "1", "the build has no cluster")
 class ClusterTest(EncryptionCase):
-    def test_the_audit_log_survives_a_rollback_and_is_encrypted_by_the_finalization(self) -> None:
-        self.create_key(self.keys)
-        held_back = "cluster.max_version=9"
-        cluster = self.enterContext(Cluster(*SMALL, TOLERATE_SLOW_DISKS, self.key_setting,
-                                            nodes=1, http=True, start=False))
-        node, = cluster.nodes
-        file = node.data_dir / "audit.jsonl"
-        previous = PREVIOUS_PROGRAM
-        if previous and newest_version_of(previous) != 9:
-            previous = None
-        own = list(node.settings)
-        for number, is_old in enumerate((True, False, True, False)):
-            if number != 0:
-                self.assertEqual(0, node.end())
-            node.settings[:] = [*own, held_back] if is_old else own
-            node.start(program=previous if is_old else None)
-            node.wait_until_ready()
-            administrator(node, f"key-{number}")
-            self.assertEqual(number + 1, file.read_bytes().count(b"api-key create"))
-        wait_until(lambda: node.ctl("cluster", "finalize").returncode == 0, node.log)
-        wait_until(lambda: file.read_bytes().startswith(MARK), node.log)
-        self.assertEqual(4, len(node.ask("audit", "list", "--path", "api-key create")))
-
     def test_nodes_are_converted_one_by_one_and_have_different_keys_or_none(self) -> None:
         one_shard = "shards.count=1"
         cluster = self.enterContext(

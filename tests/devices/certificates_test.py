@@ -517,23 +517,6 @@ class FileCa(Case):
 
 
 @long_tier
-class BeforeFinalizing(Case):
-    @classmethod
-    def settings(cls) -> list[str]:
-        return ["cluster.max_version=9", *cls.enterClassContext(CaService(cls.ca)).settings]
-
-    def test_nothing_new_is_stored_and_a_dry_run_warns(self) -> None:
-        device = self.log_in("early", self.register("early"))
-        self.assertIsNone(self.registry.wait_for_status("early", "online")["certificate"])
-        self.assertEqual((1, 1), self.load("name,certificate\nearly,any\n", "dry_run=true"))
-        self.search("certificate_days_left < 30", 409)
-        self.api.post("/devices/early/credentials", {"rotate": True}, 409)
-        self.expect_rejection(device, 503, "version")
-        self.assertEqual([], self.events("early", "certificate"))
-        self.assertEqual([], self.api.get("/audit?kind=failed")["data"])
-
-
-@long_tier
 class InACluster(Case):
     @classmethod
     def start(cls) -> Broker:

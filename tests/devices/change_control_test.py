@@ -14,6 +14,7 @@ from tests.support.cluster import TOLERATE_SLOW_DISKS, Cluster
 from tests.support.devices import Document, Registry
 from tests.support.tenants import OPEN_HEAD_OFFICE
 from tests.support.tiers import long_tier
+from tests.support.versions import PREVIOUS_PROGRAM, needs_old_data
 from tests.support.waiting import eventually
 
 SETTINGS = ("shards.count=2", OPEN_HEAD_OFFICE, "devices.request_rate=infinity",
@@ -26,10 +27,11 @@ def definition(job_id: str, target: Document, **fields: Any) -> Document:
 
 
 class ChangeControl(unittest.TestCase):
+    program: str | None = None
     settings: tuple[str, ...] = SETTINGS
 
     def setUp(self) -> None:
-        self.broker = self.enterContext(Broker(*self.settings, http=True))
+        self.broker = self.enterContext(Broker(*self.settings, http=True, program=self.program))
         self.key = administrator(self.broker)
         self.api = self.enterContext(Api(self.broker, self.key))
         self.registry = Registry(self.api)
@@ -523,14 +525,15 @@ class InCluster(ApprovedJob):
 
 
 @long_tier
+@needs_old_data
 class Upgrade(ApprovedJob):
     settings = (*SETTINGS, "cluster.max_version=9")
+    program = PREVIOUS_PROGRAM
 
     def test_an_earlier_approval_gets_a_roster_and_keeps_its_safeguards(self) -> None:
         self.register("east/pilot", "first")
         self.register("east/rest", "second")
         self.start(stages=Binding.PILOT, per_minute=600)
-        self.assertIn("version 10", self.ann.put("/jobs/fw", {"per_minute": None}, 409)["message"])
         self.assertEqual(0, self.broker.end())
 
         self.broker = self.enterContext(Broker(*SETTINGS, data_dir=self.broker.data_dir, http=True))

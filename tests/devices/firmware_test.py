@@ -10,6 +10,7 @@ from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster
 from tests.support.devices import Device, Registry, thing_topic
 from tests.support.packets import DISCONNECT, Will, publish_packet
 from tests.support.tiers import long_tier
+from tests.support.versions import PREVIOUS_PROGRAM, needs_old_data
 from tests.support.waiting import eventually
 
 SETTINGS = ("shards.count=4", "allow_anonymous=true")
@@ -157,10 +158,12 @@ class Firmware(unittest.TestCase):
         self.assertEqual(2, self.api.get("/devices/looped/shadow")["version"])
 
 
+@needs_old_data
 class Upgrade(unittest.TestCase):
-    def test_a_stored_rule_reads_requests_from_cluster_version_9_on(self):
+    def test_a_stored_rule_of_cluster_version_8_reads_requests(self):
         will = Will(thing_topic("atm-1", "shadow/update"), GONE)
-        old = self.enterContext(Broker("shards.count=2", "cluster.max_version=8", http=True))
+        old = self.enterContext(Broker("shards.count=2", "cluster.max_version=8", http=True,
+                                       program=PREVIOUS_PROGRAM))
         registry = Registry(self.enterContext(Api(old, administrator(old))))
         registry.device("atm-1")
         registry.connect(old.port, "atm-1", will=will, code=0x87).socket.close()

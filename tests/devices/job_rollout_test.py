@@ -18,6 +18,7 @@ from tests.support.broker import Broker
 from tests.support.devices import Device, Document, Registry, thing_topic
 from tests.support.tenants import OPEN_HEAD_OFFICE
 from tests.support.tiers import long_tier
+from tests.support.versions import PREVIOUS_PROGRAM, needs_old_data
 from tests.support.waiting import eventually
 
 SETTINGS = ("shards.count=2", "devices.request_rate=infinity", OPEN_HEAD_OFFICE)
@@ -50,9 +51,11 @@ def download(execution: Document) -> bytes | int:
 
 class Jobs(unittest.TestCase):
     settings: tuple[str, ...] = ()
+    program: str | None = None
 
     def setUp(self) -> None:
-        self.broker = self.enterContext(Broker(*SETTINGS, *self.settings, http=True))
+        self.broker = self.enterContext(
+            Broker(*SETTINGS, *self.settings, http=True, program=self.program))
         self.key = administrator(self.broker)
         self.api = self.enterContext(Api(self.broker, self.key))
         self.registry = Registry(self.api)
@@ -252,8 +255,10 @@ class Branches(Jobs):
         self.wait_for("reboot", status="completed", namespace="south", total=1)
 
 
+@needs_old_data
 class EarlierNames(Jobs):
     settings = (*DOWNLOADS, "cluster.max_version=8")
+    program = PREVIOUS_PROGRAM
 
     def test_the_jobs_and_files_of_cluster_version_8_keep_working(self) -> None:
         self.branch("north")

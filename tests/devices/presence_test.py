@@ -130,16 +130,6 @@ class Presence(unittest.TestCase):
             self.api.post("/rule_test", {"sql": f'SELECT * FROM "{events}"', "context": context},
                           status)
 
-    def test_events_and_lists_wait_for_the_cluster_version(self) -> None:
-        old = self.enterContext(Broker("cluster.max_version=7", "shards.count=1", http=True))
-        api = self.enterContext(Api(old, administrator(old)))
-        rule = {"id": "r", "sql": 'SELECT * FROM "$events/device/online"', "actions": []}
-        refusals = [api.post("/rules", rule, 409), api.post("/devices/import", b"name,kind", 409),
-                    *(api.get(path, 409) for path in (
-                        "/devices", "/devices/export", "/device_counts", "/device_imports"))]
-        for refusal in refusals:
-            self.assertIn("cluster.max_version", refusal["message"])
-
 
 @long_tier
 class InCluster(unittest.TestCase):

@@ -334,16 +334,6 @@ class Limits(WithDevices):
         wait_for(api, aging, "expired max_age")
         self.assertEqual([], self.take_until_marker(api, self.connect(broker.port, "atm"), "atm"))
 
-    def test_receipts_wait_for_the_cluster_version(self):
-        old = self.enterContext(Broker("cluster.max_version=8", "shards.count=1", http=True))
-        api = self.enterContext(Api(old, administrator(old)))
-        rule = {"id": "r", "sql": 'SELECT * FROM "$events/receipt/finished"', "actions": []}
-        status, refusal = publish_with_key(api, "a", {"topic": "t", "payload": ""})
-        self.assertEqual(409, status)
-        for one in (refusal, api.post("/publish", command("x"), 409), api.post("/rules", rule, 409),
-                    api.get("/receipts?clientid=x", 409)):
-            self.assertIn("cluster.max_version", one["message"])
-
 
 @long_tier
 class InCluster(WithDevices):

@@ -257,18 +257,5 @@ class Routes(Case):
         printed("device-kind", "delete", "till")
 
 
-class EarlierVersion(unittest.TestCase):
-    def test_every_route_says_how_to_enable_devices(self) -> None:
-        with Broker("shards.count=1", "cluster.max_version=7", http=True) as broker, \
-                Api(broker, administrator(broker)) as api:
-            for method, path, body in (
-                    ("GET", "/device_kinds", None), ("POST", "/device_kinds", {"name": "a"}),
-                    ("GET", "/device_groups", None), ("POST", "/device_groups", {"name": "a"}),
-                    ("DELETE", "/device_groups/a", None), ("GET", "/devices/a", None),
-                    ("POST", "/devices", {"name": "a", "kind": "a"}), ("PUT", "/devices/a", {}),
-                    ("POST", "/devices/a/credentials", {})):
-                self.assertIn("cluster version 8", api.expect(409, method, path, body)["message"])
-
-
 if __name__ == "__main__":
     unittest.main()

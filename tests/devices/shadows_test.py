@@ -12,6 +12,7 @@ from tests.support.broker import Broker
 from tests.support.devices import Registry, thing_topic
 from tests.support.packets import (DISCONNECT, PINGREQ, PINGRESP, PUBCOMP, PUBLISH, PUBREC,
                                    PUBREL, acknowledgement, publish_packet)
+from tests.support.versions import PREVIOUS_PROGRAM, needs_old_data
 from tests.support.waiting import wait_until
 
 SHARDS = "shards.count=4"
@@ -295,16 +296,27 @@ class OwnBroker(unittest.TestCase):
 
 
 class Patterns(unittest.TestCase):
+    def test_a_wide_space_fits_a_pattern(self):
+        broker = self.enterContext(Broker(SHARDS, http=True))
+        api = self.enterContext(Api(broker, administrator(broker)))
+        source = json.dumps({"properties": {"name": {"pattern": r"^\p{Letter}\sb$"}}})
+        api.post("/schema_registry", {"name": "names", "type": "json", "source": source}, 201)
+        Registry(api).kind("sign", schemas={"reported": "names"})
+        Registry(api).device("sign", kind="sign")
+        api.post("/devices/sign/shadow", reported(name="a-b"), 400)
+        api.post("/devices/sign/shadow", reported(name="a\u3000b"))
+
+    @needs_old_data
     def test_a_wide_space_fits_from_version_11_and_the_old_log_keeps_its_verdicts(self):
         def define(api, name, pattern, status):
             source = json.dumps({"properties": {"name": {"pattern": pattern}}})
             api.post("/schema_registry", {"name": name, "type": "json", "source": source}, status)
         wide = reported(name="a\u3000b")
-        old = self.enterContext(Broker(SHARDS, "cluster.max_version=10", http=True))
+        old = self.enterContext(
+            Broker(SHARDS, "cluster.max_version=10", http=True, program=PREVIOUS_PROGRAM))
         key = administrator(old)
         with Api(old, key) as api:
             define(api, "names", r"^a\sb$", 201)
-            define(api, "letters", r"\p{Letter}", 409)
             Registry(api).kind("sign", schemas={"reported": "names"})
             Registry(api).device("sign", kind="sign")
             api.post("/devices/sign/shadow", wide, 400)

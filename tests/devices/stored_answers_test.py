@@ -15,6 +15,7 @@ from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster
 from tests.support.devices import Device, Registry, thing_topic
 from tests.support.packets import DISCONNECT, UNSUBACK, UNSUBSCRIBE, string
 from tests.support.tiers import long_tier
+from tests.support.versions import PREVIOUS_PROGRAM, needs_old_data
 from tests.support.waiting import eventually
 
 SHARDS = "shards.count=4"
@@ -96,12 +97,12 @@ class StoredAnswers(unittest.TestCase):
         self.assertEqual(0, second.end())
         self.assert_data_is_sound(second)
 
+    @needs_old_data
     def test_a_dotted_name_gets_them_for_a_subscription_from_before_version_9(self) -> None:
         names = [f"atm.{i}@east" for i in range(4)]
-        old = self.enterContext(Broker(SHARDS, "cluster.max_version=8", http=True))
+        old = self.enterContext(
+            Broker(SHARDS, "cluster.max_version=8", http=True, program=PREVIOUS_PROGRAM))
         self.register(old)
-        refusal = self.registry.api.post("/devices", {"name": names[0], "kind": "atm"}, 409)
-        self.assertIn("needs cluster version 9", refusal["message"])
         for name in names:
             with Device(old.port, name).log_in("any", subscribe=False, **DURABLE) as client:
                 client.subscribe(thing_topic(name, DELTA), 1)

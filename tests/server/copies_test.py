@@ -151,8 +151,7 @@ class OneNode(Case):
 
     def test_the_setting_names_the_clients(self):
         for settings, copies in (((), (1, 1, 1)), ((ALL,), (2, 2, 2)),
-                                 (("mqtt.copy_per_subscription=mqtt5",), (2, 2, 1)),
-                                 ((ALL, "cluster.max_version=10"), (2, 1, 1))):
+                                 (("mqtt.copy_per_subscription=mqtt5",), (2, 2, 1))):
             with self.subTest(settings), Broker(*settings) as broker:
                 flows = [Flow(self, name, 1, 1, **shape).connect(broker.port) for name, shape in (
                     ("transient", {"durable": False}), ("durable", {}), ("old", {"version": 4}))]

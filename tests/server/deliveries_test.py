@@ -49,14 +49,13 @@ class Resends(Case):
 
 
 class OfflineQos0(Case):
-    def test_nothing_is_kept_by_default_or_at_an_earlier_cluster_version(self) -> None:
-        for settings in ((), (OFFLINE, "cluster.max_version=9")):
-            with Broker(*settings) as broker:
-                subscribe_and_leave(broker.port, "box", "t", 1)
-                backend = self.client(broker.port, "backend")
-                backend.publish("t", b"lost")
-                backend.publish_acked("t", b"end")
-                self.assertEqual(["end@1"], self.client(broker.port, "box", False).until("end"))
+    def test_nothing_is_kept_by_default(self) -> None:
+        with Broker() as broker:
+            subscribe_and_leave(broker.port, "box", "t", 1)
+            backend = self.client(broker.port, "backend")
+            backend.publish("t", b"lost")
+            backend.publish_acked("t", b"end")
+            self.assertEqual(["end@1"], self.client(broker.port, "box", False).until("end"))
 
     def test_a_crash_keeps_a_long_backlog_and_repeats_nothing(self) -> None:
         data = self.enterContext(tempfile.TemporaryDirectory(prefix="troupe-test-"))

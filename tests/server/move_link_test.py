@@ -16,7 +16,6 @@ from tests.support.targets.threaded_server import web_server
 from tests.support.tenants import listeners_of
 from tests.support.tiers import long_tier
 from tests.support.tls_files import TlsFiles
-from tests.support.versions import NEW
 from tests.support.waiting import eventually
 
 RETAIN_AS_PUBLISHED = 8
@@ -254,13 +253,6 @@ class Failures(LinkCase):
                                      [x for x in commands if x[0] == topic])
             node.restart()
         self.assertNotIn("source.gap", cluster.log())
-
-    @long_tier
-    def test_the_source_waits_until_the_upgrade_is_finalized(self):
-        other = self.other()
-        cluster = self.enterContext(
-            Cluster(f"cluster.max_version={NEW - 1}", *other.link_settings()))
-        eventually(lambda: "the link of [move]" in str(alarms(cluster.nodes[0])))
 
 
 class Settings(LinkCase):

@@ -30,7 +30,6 @@ from tests.support.packets import (CONNECT, DISCONNECT, PUBACK, PUBCOMP, PUBLISH
 from tests.support.targets.threaded_server import web_server
 from tests.support.tenants import IDENTIFIER_NOT_VALID, USERS, disconnect_reason, listeners_of
 from tests.support.tiers import long_tier
-from tests.support.versions import NEW
 from tests.support.waiting import PATIENCE, eventually
 
 TOPICS = ("cmd/#", "all/#", "north/cmd/#")
@@ -925,11 +924,6 @@ class Clusters(MoveCase):
         self.assertEqual([x.wait(8 * PATIENCE) for x in commands], [0] * 3)
         self.move("take", listed)
         self.assertEqual(self.wake(self.broker.port, "a"), numbers(0, 200))
-
-    def test_a_hand_over_waits_until_the_upgrade_is_finalized(self):
-        self.broker = self.start_cluster(f"cluster.max_version={NEW - 1}").nodes[0]
-        self.move("take", self.list_of("a"), code=1)
-        self.assertIn("finalize", self.errors)
 
 
 @long_tier

@@ -17,7 +17,7 @@ from tests.support.client import Client
 from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster
 from tests.support.packets import PUBACK, publish_packet
 from tests.support.tiers import long_tier
-from tests.support.versions import PREVIOUS_PROGRAM, previous_settings
+from tests.support.versions import PREVIOUS_PROGRAM, needs_old_data, previous_settings
 from tests.support.waiting import eventually
 
 FLEET = 10_000
@@ -112,25 +112,11 @@ class Searches(unittest.TestCase):
                 broker, lambda: self.assertEqual(["site/z/state"], listed(broker, wanted)))
             self.assertLess(for_log, FEW)
 
-    def test_older_data_is_searched_beside_the_log_until_it_has_its_index(self) -> None:
+    @needs_old_data
+    def test_older_data_gets_its_index(self) -> None:
         broker = self.enterContext(Broker("shards.count=1", *previous_settings(11),
                                           program=PREVIOUS_PROGRAM))
-        retain(broker, [*STATES, OWN])
-        broker.end()
-        broker = self.enterContext(Broker("cluster.max_version=11", data_dir=broker.data_dir,
-                                          http=True))
-        beside = 'troupe_storage_rows_examined_total{path="beside"}'
-        before = broker.metric(beside)
-        for_log, _ = examined(
-            broker, lambda: self.assertEqual(OWN, first_match(broker, "site/+/cmd/own")))
-        self.assertLess(for_log, FEW)
-        # A reader counts the rows of a step after it has answered.
-        eventually(lambda: broker.metric(beside) - before > FLEET)
-        retain(broker, ["site/y/cmd/own"])
-        broker.end()
-        with Broker(*previous_settings(11), data_dir=broker.data_dir,
-                    program=PREVIOUS_PROGRAM) as rolled_back:
-            retain(rolled_back, ["site/x/cmd/own"])
+        retain(broker, [*STATES, OWN, "site/x/cmd/own", "site/y/cmd/own"])
         broker = self.restarted(broker)
         retain(broker, STATES[::7], b"")
         broker = self.restarted(broker, how=signal.SIGKILL)
@@ -203,8 +189,7 @@ class Searches(unittest.TestCase):
             updates.join()
 
     def test_no_old_value_follows_a_newer_one_during_long_searches(self) -> None:
-        broker = self.enterContext(Broker("cluster.max_version=11", "shards.count=1",
-                                          "storage.flush_interval=100ms"))
+        broker = self.enterContext(Broker("shards.count=1", "storage.flush_interval=100ms"))
         retain(broker, STATES)
         self.search_beside_updates(broker, broker, 10)
 
@@ -215,7 +200,7 @@ class Searches(unittest.TestCase):
         first, edge = cluster.storing[0], cluster.edges[0]
         for node in cluster.nodes:  # The edge node and one other node are not upgraded yet.
             if node in (first, edge):
-                node.start(*previous_settings(11), program=PREVIOUS_PROGRAM)
+                node.start(*previous_settings(), program=PREVIOUS_PROGRAM)
             else:
                 node.start()
         for node in cluster.nodes:

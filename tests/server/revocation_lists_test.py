@@ -252,14 +252,11 @@ class FromUrls(Case):
         self.assertEqual(200, edge.readiness()[0])
 
     @long_tier
-    def test_the_api_stores_urls_only_from_cluster_version_11(self):
-        for version, status in ((10, 409), (11, 200)):
-            with Broker(*self.ca.listener(), f"cluster.max_version={version}", http=True) as broker:
-                with Api(broker, administrator(broker)) as api:
-                    api.put("/listeners/ssl:default",
-                            {"ssl_options": {"crl": {"urls": [self.server.url]}}}, status)
-                self.broker = broker
-                eventually(lambda: len(self.lists()) == version - 10)
+    def test_the_api_stores_urls(self):
+        self.broker = self.enterContext(Broker(*self.ca.listener(), http=True))
+        with Api(self.broker, administrator(self.broker)) as api:
+            api.put("/listeners/ssl:default", {"ssl_options": {"crl": {"urls": [self.server.url]}}})
+        eventually(lambda: len(self.lists()) == 1)
 
     def test_wrong_settings_are_named(self):
         for more, words in (({"crl.urls": "ldap://127.0.0.1/crl"}, "crl.urls: must begin with"),

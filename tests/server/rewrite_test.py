@@ -20,7 +20,7 @@ from tests.support.packets import (DISCONNECT, UNSUBACK, UNSUBSCRIBE, Will, pack
                                    string)
 from tests.support.tenants import NOT_AUTHORIZED, disconnect_reason, listeners_of
 from tests.support.tiers import long_tier
-from tests.support.versions import PREVIOUS_PROGRAM
+from tests.support.versions import PREVIOUS_PROGRAM, needs_old_data
 from tests.support.waiting import wait_until
 
 INVALID_FILTER, INVALID_TOPIC = 0x8F, 0x90
@@ -420,6 +420,7 @@ class Changes(Case):
         self.broker.configuration.write_text(setting(MOVE, DEEPER, LOSSY))
         self.assertEqual([], self.broker.ask("reload")["warnings"])
 
+    @needs_old_data
     def test_sessions_of_cluster_version_11_keep_working(self) -> None:
         data = self.enterContext(tempfile.TemporaryDirectory())
         sent = ("own/t", "a/t", "cut/x/t", "pre/t")

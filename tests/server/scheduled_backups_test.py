@@ -8,7 +8,7 @@ import tempfile
 import unittest
 
 from tests.support.api import Api, administrator
-from tests.support.broker import Broker, ConfiguredBroker, troupe
+from tests.support.broker import ConfiguredBroker, troupe
 from tests.support.disk_faults import DiskFaults
 from tests.support.schedules import (alarm_names, kept_names, move_clock, schedule_section,
                                      wait_for_failure, wait_for_success)
@@ -109,13 +109,6 @@ class Schedule(ScheduleCase):
         self.assertEqual(("blocked", []), (blocked["state"], blocked["backups"]))
         self.assertIn("--drill", blocked["error"])
         self.assertLessEqual(set(kept_names(status)), set(os.listdir(self.folder)))
-
-    def test_the_schedule_waits_for_cluster_version_9(self) -> None:
-        with Broker("cluster.max_version=8", "backup.schedule=1s") as broker:
-            eventually(lambda: alarm_names(broker) == {"backup_overdue"}, broker.log)
-            status = broker.ask("backups", "schedule")
-            self.assertEqual(("blocked", []), (status["state"], status["backups"]))
-            self.assertIn("needs cluster version 9", status["error"])
 
     def test_wrong_settings_are_refused_with_the_reason(self) -> None:
         for reason, settings in (

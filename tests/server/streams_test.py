@@ -16,7 +16,6 @@ from tests.support.packets import PUBACK, UNSUBACK, UNSUBSCRIBE, packet, publish
 from tests.support.streams import (SMALL, messages_path, publish_all, receive, replay, starting_at,
                                    user_property)
 from tests.support.tenants import NOT_AUTHORIZED, disconnect_reason, listeners_of
-from tests.support.versions import AS_OLD
 from tests.support.waiting import wait_until
 
 DURABLE = {"clean": False, "expiry": 3_600}
@@ -403,12 +402,6 @@ class OwnBroker(StreamCase):
             self.assertEqual(0, done.returncode, done.stdout + done.stderr)
         self.use(Broker(*SETTINGS, http=True, data_dir=folder / "new"))
         self.assertCountEqual(rows, replay(self.api, "plant", clientid="writer"))
-
-    def test_streams_wait_for_their_cluster_version(self) -> None:
-        self.use(Broker(*SETTINGS, AS_OLD, http=True))
-        refusal = self.api.post("/streams", {"name": "plant", "topic_filter": "#"}, 409)
-        self.assertIn("needs cluster version 9", refusal["message"])
-        self.client("reader").subscribe("$stream/plant", 1, code=1)
 
 
 if __name__ == "__main__":

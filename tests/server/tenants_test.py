@@ -19,7 +19,6 @@ from tests.support.packets import (CONNACK, PUBACK, SUBACK, UNSUBACK, UNSUBSCRIB
 from tests.support.streams import receive, starting_at
 from tests.support.tenants import (IDENTIFIER_NOT_VALID, NOT_AUTHORIZED, QUOTA_EXCEEDED, USERS,
                                    disconnect_reason, listeners_of, tenant_metric)
-from tests.support.versions import AS_OLD
 from tests.support.waiting import wait_until
 
 DURABLE = {"clean": False, "expiry": 3_600}
@@ -84,10 +83,6 @@ class Management(TenantCase):
             api.get(f"/mt/ns/c/{path}", 404)
         api.put("/mt/ns/c/config", config, 404)
         api.delete("/mt/ns/c", 404)
-
-    def test_tenants_wait_for_their_cluster_version(self) -> None:
-        self.start(AS_OLD, tenants="")
-        self.assertEqual("CONFLICT", self.api().post("/mt/ns/a", status=409)["code"])
 
     def test_a_listener_needs_a_valid_tenant_name(self) -> None:
         with tempfile.TemporaryDirectory() as directory:

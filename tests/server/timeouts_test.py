@@ -105,11 +105,8 @@ class DeadDevices(unittest.TestCase):
             self.assertNotEqual(0, answer.returncode, value)
             self.assertIn("240,30,5", answer.stdout + answer.stderr)
 
-    def test_the_api_sets_keepalive_once_the_cluster_version_allows_it(self) -> None:
+    def test_the_api_sets_keepalive(self) -> None:
         change = {"tcp_options": {"keepalive": "1,1,1"}}
-        with Broker("cluster.max_version=11", http=True) as broker, \
-                Api(broker, administrator(broker)) as api:
-            self.assertIn("version", str(api.put("/listeners/tcp:default", change, 409)))
         with Broker(http=True) as broker, Api(broker, administrator(broker)) as api:
             api.put("/listeners/tcp:default", change)
             with Observer(broker.port, "watcher") as watcher, Client(broker.port) as device:

@@ -5,12 +5,15 @@ import pathlib
 import re
 import subprocess
 import tomllib
+import unittest
 
 from tests.support.broker import Broker
 from tests.support.paths import ROOT
 
 #: An earlier build. Without one, cluster.max_version holds the current program back.
 PREVIOUS_PROGRAM = os.environ.get("TROUPE_PREVIOUS_PROGRAM")
+#: For a test whose data PREVIOUS_PROGRAM writes, at a version that this program only reads.
+needs_old_data = unittest.skipUnless(PREVIOUS_PROGRAM, "set TROUPE_PREVIOUS_PROGRAM to 0.11.0")
 
 
 def declared_version(name: str) -> int:

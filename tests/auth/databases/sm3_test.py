@@ -8,7 +8,6 @@ import unittest
 from tests.support.api import Api, administrator
 from tests.support.broker import Broker, troupe
 from tests.support.client import Client
-from tests.support.versions import AS_OLD
 
 IMPORT = "/authentication/password_based:built_in_database/import_users?hashed_with=pbkdf2-sm3:9"
 USERS = ("user_id,password_hash,salt\natm,"
@@ -36,12 +35,6 @@ class Tests(unittest.TestCase):
         with Broker(http=True) as broker, Api(broker, administrator(broker)) as api:
             self.assertEqual(204, api.ask("POST", IMPORT, USERS, CSV)[0])
             self.assert_logs_in(broker)
-
-    def test_the_import_waits_for_the_cluster_version_that_reads_them(self) -> None:
-        with Broker(AS_OLD, http=True) as broker, Api(broker, administrator(broker)) as api:
-            status, answer, _ = api.ask("POST", IMPORT, USERS, CSV)
-            self.assertEqual(409, status, answer)
-            self.assertIn("needs cluster version 7", answer["message"])
 
 
 if __name__ == "__main__":

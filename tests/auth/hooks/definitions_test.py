@@ -70,21 +70,6 @@ class Definitions(HookCase):
         server.stop()
         self.client(code=NOT_AUTHORIZED)
 
-    def test_the_api_needs_cluster_version_10(self) -> None:
-        server = self.enterContext(Provider(PUBLISH_HOOK))
-        with Broker("cluster.max_version=9", http=True) as old, Api(old, administrator(old)) as api:
-            api.post("/exhooks", {"name": "main", "url": server.url}, 409)
-            self.assertEqual([], api.get("/exhooks"))
-
-    def test_a_cluster_of_version_10_stores_no_setting_that_its_nodes_might_refuse(self) -> None:
-        given = {"name": "main", "url": self.enterContext(Provider(PUBLISH_HOOK)).url}
-        old = self.enterContext(Broker("cluster.max_version=10", http=True))
-        api = self.enterContext(Api(old, administrator(old)))
-        newer = {"allow_lower_qos": True, "outage_timeout": "1m"}
-        for name, value in newer.items():
-            api.post("/exhooks", {**given, name: value}, 409)
-        self.assertFalse(newer.keys() & api.post("/exhooks", {**given, "pool_size": "any"}).keys())
-
     def test_tls_verifies_the_server(self) -> None:
         files = TlsFiles(self.broker.directory / "tls")
         server = self.attach(Provider(PUBLISH_HOOK, credentials=grpc.ssl_server_credentials(

@@ -107,15 +107,6 @@ class Restarts(HookCase):
         self.assertCountEqual([("dead", b"GONE"), ("alive", b"GONE")], self.subscriber("+").take(2))
         self.assertCountEqual(["dead", "alive"], wills_told(server))
 
-    def test_before_cluster_version_11_a_will_is_changed_when_its_client_connects(self):
-        server = self.enterContext(Provider(PUBLISH_HOOK))
-        self.broker = self.enterContext(ConfiguredBroker(server.table(), "cluster.max_version=10"))
-        reader = self.subscriber("#")
-        with self.client("old", will=Will("in", "gone")):
-            self.assertEqual(["old"], wills_told(server))
-        self.assertEqual([("in", b"GONE")], reader.take(1))
-        self.assertEqual(["old"], wills_told(server))
-
 
 if __name__ == "__main__":
     unittest.main()

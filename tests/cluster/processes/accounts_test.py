@@ -1,14 +1,11 @@
 #!/usr/bin/env python3
 """Users and rules that were made over the API of one node of three."""
 
-import hashlib
 import unittest
 
-from tests.auth.backends.service import login
 from tests.support.api import Api, administrator
 from tests.support.client import Client
 from tests.support.cluster import Cluster
-from tests.support.versions import PREVIOUS_PROGRAM, previous_settings
 from tests.support.waiting import wait_until
 
 USERS = "/authentication/password_based:built_in_database/users"
@@ -67,27 +64,6 @@ class Accounts(unittest.TestCase):
             with Client(node.port) as anonymous, Client(node.port) as named:
                 anonymous.connect("anonymous", code=0x87)
                 named.connect("ann", user="ann", password="wrong", code=0x86)
-
-
-class BeforeFinalizing(unittest.TestCase):
-    def test_a_node_of_version_11_gets_all_users_and_nothing_that_it_cannot_read(self) -> None:
-        cluster = self.enterContext(Cluster(edges=1, http=True, start=False))
-        edge = cluster.edges[0]
-        for node in cluster.storing:
-            node.start("cluster.max_version=11", "auth.users.hash_algorithm=md5")
-        for node in cluster.storing:
-            node.wait_until_ready()
-        api = self.enterContext(Api(cluster.nodes[0], administrator(cluster.nodes[0])))
-        for query in ("", "?user_id_type=clientid"):
-            refusal = api.post(USERS + query, {"user_id": "ann", "password": "x"}, 409)
-            self.assertIn("client IDs" if query else "MD5", refusal["message"])
-        digest = hashlib.sha256(b"xsalt").hexdigest()
-        rows = "".join(f"u{i},{digest},salt\n" for i in range(500))
-        api.post(USERS.replace("/users", "/import_users"),
-                 f"user_id,password_hash,salt\n{rows}".encode(), 204)
-        edge.start(*previous_settings(11), program=PREVIOUS_PROGRAM)
-        edge.wait_until_ready()
-        self.assertEqual([0, 0, 0x86], [login(edge.port, x, "x") for x in ("u0", "u499", "ann")])
 
 
 if __name__ == "__main__":

@@ -16,7 +16,6 @@ from tests.support.waiting import eventually
 
 SETTINGS = (TOLERATE_SLOW_DISKS, TOLERATE_STALLS, "shards.count=2", "cluster.drain_wait=0s",
             "storage.flush_interval=200ms")
-VERSION_WITHOUT_PAGES = 11
 
 
 class ListCase(unittest.TestCase):
@@ -117,15 +116,11 @@ class BeforeFinalization(ListCase):
         cluster = self.enterContext(Cluster(*SETTINGS, http=True, start=False))
         new, old, other = cluster.nodes
         for node in (new, other):
-            node.start(f"cluster.max_version={VERSION_WITHOUT_PAGES}")
-        old.start(*previous_settings(VERSION_WITHOUT_PAGES), program=PREVIOUS_PROGRAM)
+            node.start()
+        old.start(*previous_settings(), program=PREVIOUS_PROGRAM)
         for node in cluster.nodes:
             node.wait_until_ready()
         self.fill(cluster)
-        if PREVIOUS_PROGRAM:  # Its rows do not say which connected sessions are durable.
-            self.fleet.all = [
-                x._replace(durable=False) if x.clientid in ("c01-here", "c04-here") else x
-                for x in self.fleet.all]
         self.check(new)
         self.assertEqual(len(self.fleet.all),
                          self.api_of(old).get("/subscriptions?limit=10000")["meta"]["count"])

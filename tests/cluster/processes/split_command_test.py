@@ -103,8 +103,7 @@ class SingleNode(Case):
         self.refused(node, 1, "of disk space", "4", "--yes")
         self.assertEqual(("unsplit", 1, []), state_of(node))
         for text, *settings in (("the data has 2 shards", "shards.count=2"),
-                                ("keeps no data", "storage.enable=false"),
-                                ("version 11", "shards.count=1", "cluster.max_version=10")):
+                                ("keeps no data", "storage.enable=false")):
             with Broker(*settings) as other:
                 self.refused(other, 1, text, "4", "--yes")
 

@@ -303,20 +303,6 @@ class OneNode(Case):
             self.assertIn(part, shown)
 
 
-class Version11(Case):
-    def start(self) -> Any:
-        return self.enterContext(Broker("cluster.max_version=11", http=True))
-
-    def test_a_stream_or_a_delayed_message_refuses_the_split(self) -> None:
-        self.api.post("/streams", {"name": "all", "topic_filter": "t/#"})
-        self.expect_refusal("streams or delayed messages needs cluster version 12")
-        self.api.delete("/stream/all")
-        self.client("publisher").publish_acked("$delayed/3600/cmd", b"open")
-        self.expect_refusal("streams or delayed messages needs cluster version 12")
-        self.api.delete(f"{DELAYED}/cmd")
-        self.split()
-
-
 @long_tier
 class ThroughAnEdgeNode(OneNode):
     def start(self) -> Any:

@@ -106,17 +106,6 @@ class Tests(unittest.TestCase):
                 answer = operator.expect(400, "POST", path, {**body, "name": "wrong"})
                 self.assertIn(reason, answer["message"])
 
-    def test_they_wait_for_the_version_whose_nodes_would_not_ignore_them(self) -> None:
-        operator = Operator(self.enterContext(Broker("cluster.max_version=8", http=True)))
-        refusals = [operator.expect(409, "POST", "/connectors", connector(KERBEROS))]
-        operator.expect(201, "POST", "/connectors", connector({}))
-        refusals.append(
-            operator.expect(409, "POST", "/actions", action(topic="t", exactly_once=True)))
-        for answer in refusals:
-            self.assertIn("needs cluster version 9", answer["message"])
-        made = operator.expect(201, "POST", "/actions", action(topic="t"))
-        self.assertNotIn("exactly_once", made["parameters"])
-
 
 if __name__ == "__main__":
     unittest.main()

@@ -194,9 +194,8 @@ class DatabaseSuite(Suite):
             go_back()
             self.expect(0, *numbers)
 
-    def test_a_replaced_connector_notices_a_loss_before_the_upgrade_is_finalized(self) -> None:
-        self.start("held", node=self.enterContext(
-            Broker(*SETTINGS, "cluster.max_version=9", http=True)))
+    def test_a_replaced_connector_notices_a_loss(self) -> None:
+        self.start("held")
         self.deliver(range(10))
         go_back = self.snapshot()
         self.deliver(range(10, 20))

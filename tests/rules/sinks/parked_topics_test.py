@@ -8,7 +8,6 @@ import unittest
 
 from tests.rules.sinks.rules_case import RulesCase
 from tests.rules.sinks.sink import Operator, Sink
-from tests.support.broker import Broker
 from tests.support.cluster import Cluster
 from tests.support.targets.threaded_server import Answer, Request, web_server
 from tests.support.waiting import eventually
@@ -141,16 +140,6 @@ class OneNode(WebCase):
         eventually(lambda: self.failures >= 4, self.sink.state)
         self.assertEqual({}, self.arrived)
         self.expect_no_parking_during(4)
-
-
-class Version11(WebCase):
-    def start(self) -> Broker:
-        return Broker("cluster.max_version=11", http=True)
-
-    def test_no_topic_is_parked(self) -> None:
-        self.create()
-        self.send(ATMS)
-        self.expect_no_parking_during(5)
 
 
 @unittest.skipIf(os.environ.get("TROUPE_TEST_RAFT") == "0", "built without clusters")

@@ -2,7 +2,6 @@
 
 import json
 import re
-import signal
 import unittest
 from typing import Any
 
@@ -11,7 +10,6 @@ from tests.rules.sinks.rules_case import RulesCase
 from tests.support.broker import Broker, ConfiguredBroker
 from tests.support.client import Client
 from tests.support.paths import ROOT
-from tests.support.versions import format_of
 from tests.support.waiting import eventually
 
 MANUAL = ROOT / "docs" / "reference" / "schemas.md"
@@ -59,17 +57,10 @@ class Files(Case):
         self.assertEqual("\n" + POINT, commented["source"])
 
 
-class Upgrade(Case):
-    def start(self) -> Broker:
-        return Broker("cluster.max_version=9", http=True)
-
-    def test_what_the_last_release_refuses_waits_for_version_10_and_is_then_kept(self) -> None:
+class Restart(Case):
+    def test_validations_with_imports_and_new_keywords_outlast_a_restart(self) -> None:
         pair = {"prefixItems": [{"type": "number"}]}
-        self.create(409, pair, type="json")
-        self.create(409, SOURCE, imports={"point.proto": POINT})
         self.assertNotIn("imports", self.create(201, POINT, name="plain", imports={}))
-        self.restart(signal.SIGTERM)
-        eventually(lambda: format_of(self.broker.data_dir) >= 10)
         self.create(201, pair, type="json", name="pair")
         self.create(201, SOURCE, imports={"point.proto": POINT})
         for topic, check in (("a", {"type": "json", "schema": "pair"}),

@@ -68,10 +68,10 @@ class AnySource(unittest.TestCase):
         self.source = QueueSource(Operator(self.broker), self.kind, self.name)
 
     @contextlib.contextmanager
-    def killed(self, *settings: str) -> Iterator[None]:
+    def killed(self) -> Iterator[None]:
         self.broker.end(signal.SIGKILL)
         yield
-        self.start_broker(*settings)
+        self.start_broker()
         self.source.operator.broker = self.broker
 
     def connect_source(self) -> None:
@@ -101,17 +101,6 @@ class AnySource(unittest.TestCase):
         self.source = QueueSource(Operator(self.broker), self.kind, self.name)
         self.connect_source()
         return cluster
-
-    def test_a_source_continues_after_a_crash_before_version_10(self) -> None:
-        self.start("cluster.max_version=9")
-        self.connect_source()
-        door = self.device()
-        self.received(door)
-        self.leave(door)
-        self.received(self.device("b"), "b")
-        with self.killed("cluster.max_version=9"):
-            self.send("meanwhile")
-        self.assertEqual(["meanwhile"], self.received(self.device()))
 
     def test_a_source_without_a_local_topic_or_a_rule_does_not_read(self) -> None:
         def wait_until_it_says_why() -> None:
