@@ -23,15 +23,25 @@ extern const cluster_version newest_cluster_version;
 /// sources. Ask with `shard_context::has` inside a state machine, and with
 /// `actors::has_feature` or `actors::require_feature` everywhere else.
 struct feature {
+  consteval feature(std::string_view subject, cluster_version version)
+    : name(subject),
+      since(version) {
+    if (version <= oldest_cluster_version)
+      every_serving_node_has_this_feature_so_retire_it();
+  }
+
   std::string_view name; ///< the subject of an error message
-  cluster_version since = 0;
+  cluster_version since;
+
+private:
+  /// It has no definition. The compiler's error shows its name.
+  static void every_serving_node_has_this_feature_so_retire_it();
 };
 
 /// A feature that every serving node has. Only the replay of a log and the
 /// readers of stored data ask for it. See base/replayed_features.hpp.
-struct replayed_feature : feature {
-  consteval explicit replayed_feature(cluster_version version)
-    : feature{"this feature", version} {}
+struct replayed_feature {
+  cluster_version since;
 };
 
 } // namespace troupe::base

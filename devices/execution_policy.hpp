@@ -27,7 +27,7 @@ struct device_executions {
   std::vector<execution> all{};
   /// Returns the plan of a job in `all`, or null if the job was deleted.
   std::function<const job_plan*(std::string_view job)> plan_of{};
-  bool retries_rejections = false; ///< before `features::final_rejections`
+  bool retries_rejections = false; ///< for the replay of old logs
 };
 
 struct job_request {

@@ -1,11 +1,10 @@
 #pragma once
 // The feature of expiry. Only sources include this header.
 
-#include "base/replayed_features.hpp"
+#include "base/cluster_version.hpp"
 
 namespace troupe::base::features {
 
-inline constexpr feature retained_expiry{"retainer.msg_expiry_interval", 12};
 /// The command `end_idle_command`.
 inline constexpr feature idle_sessions{"ending idle sessions", 13};
 /// A delayed message that expires gets `origin::delayed_ms` when it is due.

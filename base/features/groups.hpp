@@ -2,7 +2,7 @@
 // The features of shared groups and of poison messages. Only sources include
 // this header.
 
-#include "base/replayed_features.hpp"
+#include "base/cluster_version.hpp"
 
 namespace troupe::base::features {
 

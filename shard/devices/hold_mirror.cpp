@@ -27,7 +27,7 @@ std::optional<std::uint16_t> mirror_shard_of(std::string_view filter,
   return answering == own ? std::nullopt : answering;
 }
 
-const base::feature& mirroring_feature_of(std::string_view filter) noexcept {
+base::replayed_feature mirroring_feature_of(std::string_view filter) noexcept {
   return devices::is_dotted_name(devices::answering_device(filter))
            ? base::features::dotted_names
            : base::features::devices;

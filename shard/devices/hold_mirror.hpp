@@ -16,7 +16,7 @@ std::optional<std::uint16_t> mirror_shard_of(std::string_view filter,
                                              std::uint16_t own,
                                              std::size_t shards) noexcept;
 /// The feature from which the holds of such a filter are copied.
-const base::feature& mirroring_feature_of(std::string_view filter) noexcept;
+base::replayed_feature mirroring_feature_of(std::string_view filter) noexcept;
 
 /// All holds of an exact filter pass through the filter's shard. If the filter
 /// is the topic of a device's answers, that shard repeats them, in their order,

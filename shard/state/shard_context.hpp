@@ -84,6 +84,9 @@ struct shard_context {
   bool has(const base::feature& feature) const noexcept {
     return applied.version >= feature.since;
   }
+  bool has(base::replayed_feature feature) const noexcept {
+    return applied.version >= feature.since;
+  }
 
   /// The command for `wanted`, or the only one that older versions know.
   time_command pass_time(time_command::scope wanted) const noexcept;

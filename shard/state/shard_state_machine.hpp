@@ -126,9 +126,7 @@ public:
     return context_.applied.version;
   }
   /// See `shard_context::has`.
-  bool has(const base::feature& feature) const noexcept {
-    return context_.has(feature);
-  }
+  bool has(const auto& feature) const noexcept { return context_.has(feature); }
   /// Returns the round of a `checksum_command` that was applied since the last
   /// call.
   std::optional<std::uint64_t> take_checksum_request() noexcept {

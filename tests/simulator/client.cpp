@@ -83,7 +83,7 @@ void client::connect(int fd, bool clean_start,
   }
   if (process_ == 0 || process != process_)
     granted_elsewhere_by_ = granted_by_;
-  process_ = seen_.version < 11 ? 0 : process;
+  process_ = process;
   fd_ = fd;
   dialed_at_ = seen_.time;
   clean_start_ = clean_start || unsure_ || !durable();
@@ -152,8 +152,7 @@ void client::forget_unanswered_connects() {
 void client::note_connack() {
   granted_by_ = seen_.time;
   changes_session_ = false;
-  if (abandoned_at_ && dialed_at_ >= *abandoned_at_ + claim_resolution
-      && seen_.version >= 10)
+  if (abandoned_at_ && dialed_at_ >= *abandoned_at_ + claim_resolution)
     forget_unanswered_connects();
 }
 
@@ -215,7 +214,6 @@ void client::closed(std::string_view how) {
   if (!connected_ && session_ == belief::there
       && seen_.time >= closed_at_ + seen_.shortest(expiry()))
     unsure_ = true;
-  overtaken_clean_ |= !connected_ && clean_start_ && seen_.version < 10;
   if (!connected_) {
     abandoned_at_ = dialed_at_;
     unanswered_by_.insert(process_);
@@ -271,11 +269,7 @@ void client::cut(std::size_t sent, bool reads) {
 void client::lose_power() {
   notes_.note(shape_.id + " loses its power");
   drop();
-  // An older cluster version takes the next message for a repetition.
-  if (seen_.version >= 12)
-    std::erase_if(outgoing_, [this](const outgoing& x) {
-      return seen_.publications[x.index].sent > seen_.version_since;
-    });
+  outgoing_.clear();
 }
 
 void client::closed_by_node() {
@@ -284,11 +278,6 @@ void client::closed_by_node() {
   numbers.lost = true;
   if (!said_goodbye_ && !may_be_closed())
     violated("protocol", "the node closed the connection");
-  if (overtaken_clean_ && session_ == belief::there) {
-    session_ = belief::nobody_knows;
-    unsure_ = true;
-    seen_.session_ended(who_);
-  }
   closed("by the node");
 }
 
@@ -301,12 +290,10 @@ void client::forget_session() {
 void client::node_starts() {
   forget_unanswered_connects();
   numbers = {};
-  overtaken_clean_ = false;
 }
 
 void client::node_is_idle() {
   forget_unanswered_connects();
-  overtaken_clean_ = false;
   abandoned_at_.reset();
   changes_session_ = false;
   was_idle_ = connected_;

@@ -214,8 +214,6 @@ private:
   std::optional<milliseconds> granted_by_;
   /// The same for the CONNECTs to other processes than `process_`.
   std::optional<milliseconds> granted_elsewhere_by_;
-  /// Before cluster version 10, it may be overtaken with Clean Start.
-  bool overtaken_clean_ = false;
   bool was_idle_ = false; ///< The nodes were idle, so its claim is committed.
   std::size_t pings_ = 0; ///< unanswered ones
   bool slow_ = false;

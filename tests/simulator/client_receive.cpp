@@ -61,8 +61,7 @@ void client::on_disconnect(const protocol::frame& in) {
   if (!may_be_closed())
     violated("protocol", "the node sent DISCONNECT");
   // Only the Reason String tells a gap from the other causes of 0x89.
-  if (text_of(in.body).find(actors::lost_in_gap.cause) == std::string::npos
-      || seen_.version < 10)
+  if (text_of(in.body).find(actors::lost_in_gap.cause) == std::string::npos)
     return;
   const auto& all = record().subscriptions;
   const bool may_miss_message =

@@ -112,10 +112,10 @@ void history::check_handover(const member& to, const publication& x) {
   const auto may_refuse = [&](const member& other) {
     return other.share == to.share && other.is_limited;
   };
-  if (!order.hashes_topics || version < 11 || is_acknowledged(to.share, x)
+  if (!order.hashes_topics || is_acknowledged(to.share, x)
       || std::any_of(members.begin(), members.end(), may_refuse))
     return;
-  const auto since = std::max(claim_of(to.share).since, version_since);
+  const auto since = claim_of(to.share).since;
   if (const auto* former = last_receiver(to.share, x.topic, since))
     judged.handovers += former != &to ? 1 : 0;
   for (auto i = x.index; i-- != 0 && publications[i].sent > since;) {

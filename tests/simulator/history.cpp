@@ -320,7 +320,7 @@ void history::note_final(std::size_t who, std::string_view payload) {
   std::size_t index = 0;
   const auto read =
     std::from_chars(payload.data(), payload.data() + payload.size(), index);
-  if (read.ec == std::errc{} && version >= 11)
+  if (read.ec == std::errc{})
     members[who].final_messages.insert(index);
 }
 

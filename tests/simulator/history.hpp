@@ -1,7 +1,6 @@
 #pragma once
 // What clients saw of a simulated node, and whether it may have been so.
 
-#include "base/cluster_version.hpp"
 #include "protocol/types.hpp"
 #include "tests/simulator/order_watch.hpp"
 
@@ -179,10 +178,6 @@ public:
   /// A cluster has had a fault since it was last quiet, so a node may close the
   /// connections that it cannot serve.
   bool is_disturbed = false;
-  /// The cluster version that was active when the run was last quiet. A check
-  /// is off only below the version that makes its promise.
-  base::cluster_version version = base::newest_cluster_version;
-  moment version_since = 0;
   /// How far a restart of all nodes may have moved the cluster's time, because
   /// even the right clocks differ.
   milliseconds clock_step{0};

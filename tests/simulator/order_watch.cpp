@@ -29,7 +29,7 @@ moment unchanged_since(const history& seen, const std::string& share) {
 
 void order_watch::check(history& seen, const member& to, const publication& x,
                         const arrival& how) {
-  if (x.delay.count() >= 0 || how.qos == qos::at_most_once || seen.version < 10)
+  if (x.delay.count() >= 0 || how.qos == qos::at_most_once)
     return;
   auto& got = receivers_[to.name];
   const auto overtaken = [&](const char* invariant, const publication& by) {
@@ -84,8 +84,7 @@ void order_watch::check_shared(history& seen, const member& to,
   const bool is_steady = steady != steady_since_.end();
   const auto since =
     is_steady ? steady->second : unchanged_since(seen, to.share);
-  if (x.sent <= since || x.qos == qos::at_most_once || x.resent != 0
-      || seen.version < 10)
+  if (x.sent <= since || x.qos == qos::at_most_once || x.resent != 0)
     return;
   ++seen.judged.in_groups;
   seen.judged.at_two_speeds += is_steady ? 1 : 0;

@@ -214,20 +214,4 @@ BOOST_AUTO_TEST_CASE(an_exclusive_subscription_waits_for_the_commit) {
   BOOST_TEST((cluster.watcher.subacks.back() == reason_code::granted_qos_2));
 }
 
-BOOST_AUTO_TEST_CASE(a_cluster_of_the_previous_version_logs_every_claim_first) {
-  three_nodes all{
-    cluster_shape{}, {}, [](std::uint32_t, troupe::actors::node_options& to) {
-      to.max_version = troupe::base::oldest_cluster_version;
-    }};
-  for (std::uint32_t node = 1; node <= 3; ++node)
-    all.stall_log(node, true);
-  auto& device = all.begin_connect(2, {.id = "device"});
-  all.advance(100ms);
-  BOOST_TEST(device.connacks == 0U);
-  for (std::uint32_t node = 1; node <= 3; ++node)
-    all.stall_log(node, false);
-  all.advance(100ms);
-  BOOST_TEST(device.connacks == 1U);
-}
-
 BOOST_AUTO_TEST_SUITE_END()

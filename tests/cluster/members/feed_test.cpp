@@ -143,27 +143,6 @@ BOOST_AUTO_TEST_CASE(an_exact_filter_gets_client_events_from_any_shard) {
   BOOST_TEST(watcher.got.size() == 8U);
 }
 
-BOOST_AUTO_TEST_CASE(before_version_9_a_gap_ends_all_clients_without_a_loss) {
-  three_nodes all{small_windows(), 0ms,
-                  [](std::uint32_t, troupe::actors::node_options& to) {
-                    to.max_version = 8;
-                  }};
-  const auto topic = in_shard_0("t");
-  const connect_shape device{
-    .id = "device", .clean_start = false, .expiry = 100};
-  auto& before = all.connect(2, device);
-  all.subscribe(before, topic);
-  lose_frames_for(all, 2);
-  const auto expected = publish_numbers(all, topic);
-  all.lose({});
-  all.advance(1s);
-  BOOST_TEST((before.disconnected == reason_code::server_busy));
-  BOOST_TEST(before.got.empty());
-  auto& after = all.connect(2, device);
-  all.advance(1s);
-  BOOST_TEST(after.payloads() == expected, each);
-}
-
 BOOST_AUTO_TEST_CASE(a_snapshot_for_a_replica_ends_no_client) {
   troupe::cluster::members::replica_options how;
   how.kept_bytes = 2'000;

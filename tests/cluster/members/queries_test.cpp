@@ -200,7 +200,7 @@ BOOST_AUTO_TEST_CASE(a_cluster_that_is_not_finalized_answers_queries) {
   all.advance(200ms);
   all.stall_log(1, false);
   BOOST_TEST(std::get<session_answer>(*behind.await(all)).offline.has_value());
-  all.advance(200ms); // Without totals, the gauges follow the local replica.
+  all.advance(2s); // The leader announces its totals.
   BOOST_TEST(gauges_of(all, 1).back() == 1);
 }
 

@@ -37,14 +37,6 @@ struct slow_third_node : three_nodes {
   }
 };
 
-/// Its cluster version grants a session while the old connection is still open.
-struct slow_node_of_version_9 : slow_third_node {
-  slow_node_of_version_9()
-    : slow_third_node([](std::uint32_t, troupe::actors::node_options& options) {
-        options.max_version = 9;
-      }) {}
-};
-
 /// From now on, the node hears nothing of that shard.
 void deafen(three_nodes& all, std::uint32_t node, std::uint16_t shard) {
   all.lose([=](std::uint32_t, const troupe::cluster::links::letter& sent) {
@@ -114,15 +106,6 @@ BOOST_AUTO_TEST_CASE(
   check_takeovers_from(all, 6);
 }
 
-BOOST_FIXTURE_TEST_CASE(version_9_fences_only_the_shards_of_the_successor,
-                        slow_node_of_version_9) {
-  for (const bool is_logged : {false, true})
-    BOOST_TEST(
-      publish_after_takeover(*this, 3, durable_in_shard(0), is_logged, false)
-        == (lines{"lock", "unlock"}),
-      each);
-}
-
 BOOST_FIXTURE_TEST_CASE(a_request_waits_for_its_subscription_in_a_takeover,
                         slow_third_node) {
   const auto device = durable_in_shard(1);
@@ -158,7 +141,7 @@ BOOST_FIXTURE_TEST_CASE(a_disconnect_behind_a_stalled_subscription_counts,
 }
 
 BOOST_FIXTURE_TEST_CASE(a_superseded_connection_moves_no_cursor,
-                        slow_node_of_version_9) {
+                        slow_third_node) {
   const auto device = durable_in_shard(0);
   const auto news = name_in_shard("news/", 1);
   const auto orders = name_in_shard("orders/", 1);
@@ -174,7 +157,6 @@ BOOST_FIXTURE_TEST_CASE(a_superseded_connection_moves_no_cursor,
   backend.publish(news, "news");
   advance(1500ms);
   BOOST_TEST_REQUIRE(backend.accepted == 2U);
-  BOOST_TEST_REQUIRE(old.payloads() == lines{"news"}, each);
   hold_back(0);
   advance(2s);
   auto& returned = connect(2, device);
@@ -347,31 +329,28 @@ BOOST_FIXTURE_TEST_CASE(a_publish_that_waits_for_minutes_is_still_fenced,
 }
 
 BOOST_AUTO_TEST_CASE(a_repeated_pubrel_waits_until_its_identifier_is_free) {
-  using namespace troupe::base;
-  for (const auto version : {cluster_version{8}, newest_cluster_version})
-    for (const bool reconnects : {true, false}) {
-      slow_third_node all{
-        [=](std::uint32_t, auto& options) { options.max_version = version; }};
-      auto device = durable_in_shard(1);
-      device.version = protocol_version::mqtt_3_1_1;
-      const auto topic = name_in_shard("t", 0);
-      auto& reader = all.connect(1, {.id = "reader"});
-      all.subscribe(reader, topic);
-      auto& first = all.connect(3, device);
-      all.slow_down(2, 2s); // It forwards the PUBREL to the topic's shard.
-      first.publish(topic, "1", same_identifier);
-      all.advance(200ms);
-      BOOST_TEST_REQUIRE((first.accepted == 1U && first.completed == 0U));
-      auto& second = reconnects ? all.connect(3, device) : first;
-      second.answer(troupe::protocol::packet_type::pubrel,
-                    same_identifier.packet_identifier);
-      all.run_until([&] { return second.completed != 0U; });
-      second.publish(topic, "2", same_identifier);
-      all.advance(5s);
-      BOOST_TEST(second.completed == (reconnects ? 2U : 3U)); // [MQTT-4.3.3-11]
-      BOOST_TEST_INFO("version " << version << ", reconnects " << reconnects);
-      BOOST_TEST(reader.payloads() == (lines{"1", "2"}), each);
-    }
+  for (const bool reconnects : {true, false}) {
+    slow_third_node all;
+    auto device = durable_in_shard(1);
+    device.version = protocol_version::mqtt_3_1_1;
+    const auto topic = name_in_shard("t", 0);
+    auto& reader = all.connect(1, {.id = "reader"});
+    all.subscribe(reader, topic);
+    auto& first = all.connect(3, device);
+    all.slow_down(2, 2s); // It forwards the PUBREL to the topic's shard.
+    first.publish(topic, "1", same_identifier);
+    all.advance(200ms);
+    BOOST_TEST_REQUIRE((first.accepted == 1U && first.completed == 0U));
+    auto& second = reconnects ? all.connect(3, device) : first;
+    second.answer(troupe::protocol::packet_type::pubrel,
+                  same_identifier.packet_identifier);
+    all.run_until([&] { return second.completed != 0U; });
+    second.publish(topic, "2", same_identifier);
+    all.advance(5s);
+    BOOST_TEST(second.completed == (reconnects ? 2U : 3U)); // [MQTT-4.3.3-11]
+    BOOST_TEST_INFO("reconnects " << reconnects);
+    BOOST_TEST(reader.payloads() == (lines{"1", "2"}), each);
+  }
 }
 
 BOOST_FIXTURE_TEST_CASE(a_refused_message_with_a_reused_identifier_is_completed,
@@ -404,13 +383,10 @@ BOOST_AUTO_TEST_CASE(a_refused_repetition_does_not_swallow_a_later_message) {
     std::vector<std::shared_ptr<auth::authorizer>>{
       std::make_shared<no_deep_topics>()},
     auth::authorization_chain::options{});
-  for (const int variant : {0, 1, 2, 3}) {
-    const auto version = variant % 2 == 0 ? protocol_version::mqtt_5_0
-                                          : protocol_version::mqtt_3_1_1;
+  for (const auto version :
+       {protocol_version::mqtt_5_0, protocol_version::mqtt_3_1_1}) {
     // Node 2 refuses what the others accept, as if the ACL had changed.
     slow_third_node all{[=](std::uint32_t node, auto& options) {
-      if (variant >= 2) // It has probes, but no surveys.
-        options.max_version = 10;
       if (node == 2)
         options.access = strict;
     }};

@@ -256,11 +256,6 @@ BOOST_AUTO_TEST_CASE(several_parts_of_a_snapshot_are_in_flight) {
   BOOST_TEST(most_parts_in_flight(all) > 1U);
 }
 
-BOOST_AUTO_TEST_CASE(one_part_is_in_flight_until_an_upgrade_is_finalized) {
-  three_nodes all{three_nodes::not_finalized{}, large_states()};
-  BOOST_TEST(most_parts_in_flight(all) == 1U);
-}
-
 /// It says that it has nothing. Its leaders take it out, as they count on what
 /// it had, and it joins as a new one.
 BOOST_AUTO_TEST_CASE(a_node_that_returns_with_an_empty_disk_is_replaced) {

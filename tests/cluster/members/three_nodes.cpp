@@ -38,6 +38,7 @@ three_nodes::three_nodes(not_finalized, cluster::members::replica_options how)
   for (std::uint32_t i = 0; i < count; ++i)
     members_.push_back(std::make_unique<member>(*this, i + 1));
   start_all();
+  finalize(base::oldest_cluster_version);
   place_leaders();
 }
 
@@ -138,8 +139,7 @@ void three_nodes::elect() {
   throw std::runtime_error("the nodes are never ready");
 }
 
-void three_nodes::finalize() {
-  auto version = base::newest_cluster_version;
+void three_nodes::finalize(base::cluster_version version) {
   for (const auto& x : members_)
     version = std::min(version, x->node->options().max_version);
   const auto is_active = [version](const auto& x) {

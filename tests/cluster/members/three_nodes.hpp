@@ -179,7 +179,7 @@ private:
   bool take_turns();
   void start_all();
   void elect();
-  void finalize();
+  void finalize(base::cluster_version version = base::newest_cluster_version);
   /// Gives tests the same leaders, whichever nodes have won the elections.
   void place_leaders();
   void found_with_first_node();

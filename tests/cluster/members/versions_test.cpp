@@ -3,7 +3,7 @@
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/shards/node_storage.hpp"
 #include "actors/shards/shard_actor.hpp"
-#include "base/replayed_features.hpp"
+#include "base/features/expiry.hpp"
 #include "tests/cluster/members/equal_rows.hpp"
 
 #include <boost/test/unit_test.hpp>
@@ -21,7 +21,7 @@ using troupe::base::oldest_cluster_version;
 namespace {
 
 constexpr std::uint16_t versioned_shards = 4;
-constexpr auto& checksums_feature = troupe::base::features::replica_checksums;
+constexpr auto& new_feature = troupe::base::features::idle_sessions;
 
 /// The nodes begin with the oldest version, as after an upgrade.
 struct versioned_cluster {
@@ -49,8 +49,7 @@ struct versioned_cluster {
   }
   /// Node 3 must be running.
   void finish() {
-    for (int i = 0; !troupe::actors::has_feature(shared(3), checksums_feature);
-         ++i) {
+    for (int i = 0; !troupe::actors::has_feature(shared(3), new_feature); ++i) {
       BOOST_TEST_REQUIRE(i < 200);
       tick();
     }
@@ -90,15 +89,27 @@ struct versioned_cluster {
   std::set<std::uint32_t> running{1, 2, 3};
 };
 
+template <troupe::base::cluster_version Version>
+concept can_serve_with = requires {
+  typename std::integral_constant<int,
+                                  troupe::base::feature{"", Version}.since>;
+};
+
 } // namespace
+
+BOOST_AUTO_TEST_CASE(no_feature_of_the_oldest_version_can_be_asked_for) {
+  BOOST_TEST(!can_serve_with<oldest_cluster_version>);
+  BOOST_TEST(can_serve_with<oldest_cluster_version + 1>);
+  BOOST_TEST((!std::is_constructible_v<troupe::base::feature,
+                                       troupe::base::replayed_feature>));
+}
 
 BOOST_FIXTURE_TEST_CASE(nothing_changes_until_a_target_is_committed,
                         versioned_cluster) {
   for (int i = 0; i < 5; ++i)
     tick();
   BOOST_TEST(all_shards_have(1, oldest_cluster_version));
-  const auto refused =
-    troupe::actors::require_feature(shared(1), checksums_feature);
+  const auto refused = troupe::actors::require_feature(shared(1), new_feature);
   BOOST_REQUIRE(!refused);
   BOOST_TEST((refused.error().kind == troupe::base::error_kind::conflict));
   BOOST_TEST(refused.error().message.ends_with("troupe ctl cluster finalize"));
@@ -109,8 +120,8 @@ BOOST_FIXTURE_TEST_CASE(a_feature_waits_for_the_last_shard, versioned_cluster) {
   running = {1}; // It leads shard 0 and no other.
   for (int i = 0; i < 5; ++i)
     tick();
-  BOOST_TEST(shared(1).shard_actors[0]->state().has(checksums_feature));
-  BOOST_TEST(!troupe::actors::has_feature(shared(1), checksums_feature));
+  BOOST_TEST(shared(1).shard_actors[0]->state().has(new_feature));
+  BOOST_TEST(!troupe::actors::has_feature(shared(1), new_feature));
   running = {1, 2, 3};
   finish();
   BOOST_TEST(all_shards_have(3, newest_cluster_version));

@@ -23,7 +23,8 @@
 namespace troupe::simulator {
 
 /// The cluster version of the last release, from which rolling upgrades start.
-inline constexpr base::cluster_version released_version = 10;
+inline constexpr base::cluster_version released_version =
+  base::oldest_cluster_version;
 
 /// What is different from three equal nodes that keep to the rules.
 struct nodes_shape {

@@ -125,7 +125,6 @@ cluster_result cluster_run::run() {
 /// From the beginning somebody is to get all Wills.
 void cluster_run::begin() {
   seen_.is_member = true;
-  seen_.version = options_.nodes.version;
   seen_.order.hashes_topics = options_.nodes.hashes_topics;
   seen_.order.has_one_shard = options_.nodes.shards == 1;
   follow_member_list();

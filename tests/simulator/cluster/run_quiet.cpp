@@ -227,8 +227,7 @@ void cluster_run::work_shifts() {
       return kill(node);
     drain(node);
   };
-  if (auto* group = crowd_.backend_group();
-      group != nullptr && seen_.version >= 11)
+  if (auto* group = crowd_.backend_group())
     group->work_shift({.advance = [this](milliseconds time) { advance(time); },
                        .has_trial = [this] { return has_trial(); },
                        .end_node_of = end_node_of,
@@ -287,10 +286,6 @@ void cluster_run::quiet() {
     return;
   seen_.check_quiet();
   seen_.is_disturbed = false;
-  if (nodes_.is_finalized() && seen_.version != base::newest_cluster_version) {
-    seen_.version = base::newest_cluster_version;
-    seen_.version_since = seen_.now;
-  }
   seen_.order.all_is_well(seen_.now);
   seen_.clock_step = 0ms;
   repaired_.reset();

@@ -12,7 +12,6 @@ stage::stage(std::uint32_t seed, const nodes_shape& shape)
     random_(seed),
     nodes_(random_, shape) {
   seen_.is_member = seen_.is_disturbed = true;
-  seen_.version = shape.version;
   begin_again();
   advance(5s);
   finish_changes();
