@@ -132,7 +132,7 @@ void node::end_without_threads() {
     }
 }
 
-void node::start() {
+void node::start(const std::function<void()>& before_listeners) {
   shared_->devices->logins = make_device_authenticator(*shared_);
   shared_->devices->catalog.follow(*shared_);
   follow_shared_revocations(*shared_);
@@ -173,6 +173,8 @@ void node::start() {
     return;
   while (shared_->cut_off.load()) // a majority is about to answer
     std::this_thread::sleep_for(std::chrono::milliseconds{5});
+  if (before_listeners)
+    before_listeners();
   known_ = shared_->options.listeners;
   for (const auto& x : known_)
     open(x);

@@ -36,9 +36,10 @@ public:
   node& operator=(const node&) = delete;
 
   /// Reads what is stored and starts reactors, shards and listeners.
+  /// @param before_listeners  runs when the shards take commands. It may block.
   /// @throws std::runtime_error naming the listener that cannot be opened.
   /// @throws storage::storage_error, cluster::record_error
-  void start();
+  void start(const std::function<void()>& before_listeners = {});
   /// Ends listeners, then clients (MQTT 5.0: DISCONNECT 0x8B), then shards,
   /// reactors and the actor system.
   void stop();

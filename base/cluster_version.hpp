@@ -14,6 +14,8 @@ inline constexpr cluster_version first_cluster_version = 5;
 /// The oldest version at which a node serves, and which it offers to its peers:
 /// that of the last release. Older data is raised to it first.
 inline constexpr cluster_version oldest_cluster_version = 12;
+/// The release whose newest version that is.
+inline constexpr std::string_view last_release = "0.11";
 /// Each change that adds a peer message, a command or a field takes the next
 /// number, and so does each fix that changes the result of a command.
 extern const cluster_version newest_cluster_version;

@@ -33,6 +33,7 @@ troupe_batch(troupe_server backup/backup_job.cpp backup/backup_manifest.cpp
   backup/separation.cpp devices/device_service.cpp devices/device_metrics.cpp
   devices/expiry_alarm.cpp
   devices/kind_sync.cpp upgrade/data_version.cpp upgrade/upgrade_monitoring.cpp
+  upgrade/raise_policy.cpp
   upgrade/upgrade_policy.cpp upgrade/verification_report.cpp backup/audit_copy.cpp
   backup/encrypted_nodes.cpp backup/backup_scheduler.cpp backup/backup_history.cpp
   backup/backup_fence.cpp backup/backup_places.cpp

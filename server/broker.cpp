@@ -245,11 +245,14 @@ void broker::start(operator_interfaces& operators) {
   node_->shared().downtime.watch();
   {
     const actors::node::closed_doors closed{*node_};
-    node_->start();
+    node_->start([this] {
+      if (settings_.cluster.enable)
+        raise_old_cluster(*node_, log_);
+      else
+        upgrade_single_node(*node_, log_);
+    });
     if (first_access->hooks)
       node_->set_access(first_access);
-    if (!settings_.cluster.enable)
-      upgrade_single_node(*node_, log_);
     const auto earlier_lag = read_clock_lag(settings_.node.data_dir);
     membership_->wait_for_place();
     clock_ =

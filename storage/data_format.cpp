@@ -184,12 +184,8 @@ data_format data_format::read(const std::filesystem::path& directory) {
   if (const auto found = data_format{static_cast<std::uint32_t>(version)};
       found.cluster_version() < base::first_cluster_version)
     throw storage_error(
-      directory.string() + " has data of cluster version "
-      + std::to_string(found.cluster_version())
-      + ", but this program needs at least "
-      + std::to_string(base::first_cluster_version)
-      + ": upgrade one release at a time, and in a cluster run troupe ctl "
-        "cluster finalize after each");
+      path.string() + " names the format " + std::to_string(version)
+      + ", which no release has written: restore the directory from a backup");
   if (!(in >> word >> shards) || word != "shards" || shards < 1
       || shards > std::numeric_limits<std::uint16_t>::max())
     throw storage_error(path.string()

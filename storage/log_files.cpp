@@ -18,8 +18,8 @@ log_files::log_files(const log_store_options& options, database& db,
     found_(std::move(rows)) {
   if (!options.uses_segments && !segment_log::exists_in(db))
     return;
-  use_segments(found_);
-  found_ = owned_segments_->ranges();
+  segments_ = std::make_unique<segment_log>(options_, db_, found_);
+  found_ = segments_->ranges();
 }
 
 log_files::~log_files() { stop(); }
@@ -31,16 +31,9 @@ void log_files::stop() {
     keeper_.join();
 }
 
-void log_files::use_segments(const shard_ranges& rows) {
-  const std::lock_guard guard{write_mutex_};
-  if (!owned_segments_)
-    owned_segments_ = std::make_unique<segment_log>(options_, db_, rows);
-  segments_.store(owned_segments_.get());
-}
-
 void log_files::read(std::uint16_t shard, std::uint64_t from,
                      const log_store::entry_reader& each) const {
-  if (const auto* segments = segments_.load())
+  if (const auto* segments = segments_.get())
     return segments->read(shard, from, each);
   db_.scan(log_family::entry, key_of(shard), key_of(shard, from),
            [&](std::string_view key, std::string_view value) {
@@ -52,7 +45,7 @@ void log_files::read(std::uint16_t shard, std::uint64_t from,
 
 std::optional<std::string> log_files::slot(std::uint16_t shard,
                                            log_slot which) const {
-  const auto* segments = segments_.load();
+  const auto* segments = segments_.get();
   return segments != nullptr
            ? segments->slot(shard, which)
            : db_.get(log_family::hard, slot_key(shard, which));
@@ -62,10 +55,10 @@ void log_files::write(std::span<const log_record> records, bool sync) {
   std::unique_lock lock{write_mutex_};
   if (failure_)
     std::rethrow_exception(failure_);
-  if (!owned_segments_)
+  if (!segments_)
     return write_rows(db_, records, sync);
   try {
-    if (!owned_segments_->write(records) || stopping_.load())
+    if (!segments_->write(records) || stopping_.load())
       return;
   } catch (const storage_error&) {
     failure_ = std::current_exception();
@@ -105,7 +98,7 @@ void log_files::run_keeper() {
 
 void log_files::maintain(bool lacks_space, const std::atomic<bool>& cancelled) {
   try {
-    if (segments_.load()->maintain(lacks_space, cancelled))
+    if (segments_->maintain(lacks_space, cancelled))
       has_deleted_rows_.store(true);
   } catch (const storage_error&) {
     const std::lock_guard guard{write_mutex_};
@@ -140,18 +133,18 @@ void log_files::checkpoint(const std::filesystem::path& directory) const {
   if (!has_segments())
     return db_.checkpoint(directory);
   const std::lock_guard guard{write_mutex_};
-  owned_segments_->checkpoint(directory);
+  segments_->checkpoint(directory);
 }
 
 void log_files::verify() const {
   db_.verify();
-  if (const auto* segments = segments_.load())
+  if (const auto* segments = segments_.get())
     for (const auto& [shard, range] : segments->ranges())
       segments->read(shard, range.first, [](auto, auto) { return true; });
 }
 
 void log_files::scrub(const scrub_pace& pace) const {
-  if (const auto* segments = segments_.load())
+  if (const auto* segments = segments_.get())
     segments->scrub(pace);
   db_.scrub(pace);
 }

@@ -15,8 +15,8 @@ namespace troupe::storage {
 
 class segment_log;
 
-/// Stores records as rows of the database, or in segments from `use_segments`
-/// on, and frees their space. Thread-safe. Functions block on the disk, and
+/// Stores records as rows of the database, or in segments, and
+/// frees their space. Thread-safe. Functions block on the disk, and
 /// throw `storage_error`.
 class log_files {
 public:
@@ -26,9 +26,7 @@ public:
 
   /// The entries at the time of opening.
   const shard_ranges& found() const noexcept { return found_; }
-  bool has_segments() const noexcept { return segments_.load() != nullptr; }
-  /// @param rows  as of the last `write`.
-  void use_segments(const shard_ranges& rows);
+  bool has_segments() const noexcept { return segments_ != nullptr; }
 
   void read(std::uint16_t shard, std::uint64_t from,
             const log_store::entry_reader& each) const;
@@ -53,14 +51,13 @@ private:
   const log_store_options& options_;
   database& db_;
   shard_ranges found_;
-  std::atomic<segment_log*> segments_{nullptr};
+  std::unique_ptr<segment_log> segments_; ///< null: the log is in rows
   std::atomic<bool> stopping_{false};
   std::atomic<bool> has_deleted_rows_{false};
   work_queue<char> wake_ups_;
   std::mutex compaction_mutex_;
 
   mutable std::mutex write_mutex_; ///< guards all below
-  std::unique_ptr<segment_log> owned_segments_;
   std::exception_ptr failure_;
   std::thread keeper_;
 };

@@ -228,10 +228,6 @@ void log_store::finish_erasing(std::uint16_t shard) {
   impl_->files.write({&record, 1}, impl_->options.sync);
 }
 
-void log_store::use_segments() {
-  impl_->writer.push({log_task::kind::use_segments, 0, 0, {}});
-}
-
 void log_store::start(listener told) { impl_->writer.start(std::move(told)); }
 
 bool log_store::step() { return impl_->writer.step(); }

@@ -162,8 +162,6 @@ public:
   /// Has the writer time a small write to a temporary file, so that `timing`
   /// describes the disk while no entries are written.
   void probe();
-  /// Has later groups written as with `log_store_options::uses_segments`.
-  void use_segments();
 
   // ---- running --------------------------------------------------------------
   /// Begins to write. `told` is called on the writer thread (or from `step` and

@@ -89,7 +89,7 @@ bool log_writer::write_group() {
   }
   if (base::has_planted_faults && options_.how.broken.tells_before_it_writes)
     std::swap(records_, late_); // the group before this one
-  else if (records_.empty() && !wants_segments_ && (is_sealed_ || !is_due))
+  else if (records_.empty() && (is_sealed_ || !is_due))
     return true;
   // Trims alone may wait for the next synced write.
   if (!write(options_.sync && !group_.empty()) || !flush_if_light())
@@ -133,9 +133,6 @@ bool log_writer::add(log_task& task) {
     return true;
   case log_task::kind::erase:
     add_erase(task.shard);
-    return true;
-  case log_task::kind::use_segments:
-    wants_segments_ = !files_.has_segments();
     return true;
   case log_task::kind::restart:
     add_restart(task);
@@ -315,8 +312,6 @@ bool log_writer::write(bool sync) {
   try {
     files_.write(records_, sync);
     is_sealed_ = records_.empty() || !files_.has_segments();
-    if (std::exchange(wants_segments_, false))
-      files_.use_segments(ranges_);
   } catch (const damage_error& e) { // in the files that the log moves on
     if (options_.on_damage)
       options_.on_damage(e);

@@ -24,8 +24,7 @@ struct log_task {
     trim,
     restart,
     probe,
-    erase,
-    use_segments
+    erase
   };
   kind what;
   std::uint16_t shard;
@@ -94,7 +93,6 @@ private:
   /// that are so large themselves.
   std::map<std::uint16_t, std::uint64_t> heavy_;
   bool lighter_ = false; ///< much was trimmed, and nothing moved yet
-  bool wants_segments_ = false;
   bool is_sealed_ = true;           ///< an empty group follows the last one
   std::vector<log_record> records_; ///< of the group
   std::vector<log_record> late_; ///< see `broken_rules::tells_before_it_writes`

@@ -162,8 +162,8 @@ void direct_path::recovered(shard::log_index /*applied*/) {
                                             access_.state().records().packed());
 }
 
-shard::command direct_path::start_command() const {
-  return shard::restart_command{};
+void direct_path::add_start() {
+  proposer_.add_first(shard::restart_command{});
 }
 
 void direct_path::divide(std::span<split_share> to) {

@@ -22,7 +22,7 @@ public:
                                              applier& entries,
                                              query_runner& queries) override;
   void recovered(shard::log_index applied) override;
-  shard::command start_command() const override;
+  void add_start() override;
   bool receive(command_batch& batch) override;
   bool prepare_proposal(bool /*is_paused*/) override {
     return proposer_.pending() == nullptr;

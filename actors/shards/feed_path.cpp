@@ -174,8 +174,12 @@ void feed_path::recovered(shard::log_index applied) {
     feed_.state_loaded(applied);
 }
 
-shard::command feed_path::start_command() const {
-  return shard::node_ended_command{access_.life(), {}};
+// A node proposes Wills and events while it raises old data, and a recovery can
+// leave a shard behind the cluster's version. With the version in the first
+// entry, no such command is applied by older rules.
+void feed_path::add_start() {
+  proposer_.add_first(shard::node_ended_command{access_.life(), {}});
+  proposer_.add_first(shard::version_command{base::oldest_cluster_version});
 }
 
 bool feed_path::receive(command_batch& batch) {

@@ -47,8 +47,10 @@ log_options(const storage_options& from, const environment& world,
   to.uses_segments =
     format.member
     && format.cluster_version() >= base::features::log_segments.since;
-  if (world.disk != nullptr) // A simulation writes little, and is to fill many.
-    to.segment_bytes = 16 << 10;
+  if (world.disk != nullptr) { // A simulation has no identity in its format.
+    to.uses_segments = to.keeps_entries;
+    to.segment_bytes = 16 << 10; // It writes little, and is to fill many.
+  }
   to.boot = storage::current_boot();
   to.on_damage = from.on_damage;
   to.on_fatal = std::move(on_fatal);

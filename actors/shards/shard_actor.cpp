@@ -175,7 +175,7 @@ void shard_actor::begin_now() {
   phase_ = phase::running;
   if (replica_)
     replica_->start();
-  proposer_.add_first(path_->start_command());
+  path_->add_start();
 }
 
 void shard_actor::on_end() {

@@ -31,8 +31,9 @@ public:
   /// The log is open, and the replica, if there is one, has loaded the entries
   /// up to `applied`.
   virtual void recovered(shard::log_index applied) = 0;
-  /// The command that tells the shard that this node has started.
-  virtual shard::command start_command() const = 0;
+  /// Puts the commands that tell the shard of this node's start before all
+  /// others.
+  virtual void add_start() = 0;
 
   /// Moves the commands out of a reactor's batch.
   /// @returns whether the caller has to propose them.

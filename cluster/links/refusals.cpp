@@ -24,7 +24,7 @@ std::string versions_of(const hello& x) {
 
 constexpr const char* upgrade_in_steps =
   "upgrade one release at a time, and run troupe ctl cluster finalize after "
-  "each";
+  "each; or stop all nodes, and start them with the newer program";
 
 /// A node cannot tell whether its peer is a drill, or which one is production.
 constexpr const char* separate_or_join =
@@ -34,16 +34,10 @@ constexpr const char* separate_or_join =
   "other cluster, with an empty data directory";
 
 ending without_common_version(const hello& own, const hello& theirs) {
-  const bool can_roll = std::min(own.versions.highest, theirs.versions.highest)
-                        >= base::first_cluster_version;
   return {cause::no_common_version,
           who(theirs) + " speaks " + versions_of(theirs)
             + " of the cluster protocol, " + who(own) + ' ' + versions_of(own)
-            + ": "
-            + (can_roll ? upgrade_in_steps
-                        : "upgrade the older one. These builds cannot run in "
-                          "one cluster, so stop all nodes, upgrade them, and "
-                          "start them again")};
+            + ": " + upgrade_in_steps};
 }
 
 ending own_number(const hello& own, const hello& theirs) {
@@ -119,6 +113,13 @@ std::optional<ending> check_version(const hello& own, const hello& theirs,
                               "upgrade that node, or remove its setting "
                               "cluster.max_version"
                             : upgrade_in_steps)};
+}
+
+ending earlier_program(const hello& own, const hello& theirs) {
+  return {cause::no_common_version,
+          who(theirs) + " runs an earlier program than " + who(own)
+            + ", whose data is from before cluster version "
+            + std::to_string(own.versions.lowest) + ": " + upgrade_in_steps};
 }
 
 ending not_a_member(const hello& own, const hello& theirs) {

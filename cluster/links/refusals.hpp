@@ -23,6 +23,9 @@ std::optional<ending> check_version(const hello& own, const hello& theirs,
                                     base::cluster_version version,
                                     bool is_known);
 
+/// `theirs` runs an earlier program, and the cluster has not finalized the
+/// lowest version of `own`.
+ending earlier_program(const hello& own, const hello& theirs);
 /// The cluster does not know `theirs`.
 ending not_a_member(const hello& own, const hello& theirs);
 /// `theirs` was taken out of the cluster.

@@ -20,6 +20,11 @@ bool clock_sync::agree(const shard::clock_at_start& own) {
                          [&] { return clock_.known(); });
 }
 
+bool clock_sync::is_known() const {
+  const std::lock_guard lock(mutex_);
+  return clock_.known();
+}
+
 std::int64_t clock_sync::now_ms() const {
   const std::lock_guard lock(mutex_);
   return clock_.at(std::chrono::steady_clock::now());

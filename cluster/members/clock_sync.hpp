@@ -25,6 +25,7 @@ public:
   /// Offers this node's clock to the peers, and waits for the cluster's time
   /// for up to a second. @returns whether that time is known.
   bool agree(const shard::clock_at_start& own);
+  bool is_known() const;
   /// The cluster's time in milliseconds since 1970, once it is known.
   std::int64_t now_ms() const;
   /// See `cluster_clock::disagreement`.

@@ -2,7 +2,6 @@
 
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/shards/node_storage.hpp"
-#include "base/replayed_features.hpp"
 #include "base/wall_time.hpp"
 #include "cluster/links/beginning.hpp"
 #include "cluster/members/placement_records.hpp"
@@ -138,13 +137,6 @@ member::~member() { stop(); }
 void member::stop() {
   reachability_.stop();
   hub_->stop();
-}
-
-void member::set_data_version(base::cluster_version version) {
-  gate_.set_data_version(version);
-  if (const auto* node = shards_.node();
-      node != nullptr && version >= base::features::log_segments.since)
-    node->storage->log().use_segments();
 }
 
 // ---- the node's start ------------------------------------------------------

@@ -89,6 +89,8 @@ public:
   /// the correction of the clock that founded it. Nothing if no majority
   /// agrees.
   std::optional<std::chrono::milliseconds> clock_lag() const;
+  /// Whether the cluster's time is known, perhaps from a node that has started.
+  bool has_time() const { return clock_.is_known(); }
   /// The cluster's time since 1970, which is behind by `clock_lag`.
   std::int64_t now_ms() const { return clock_.now_ms(); }
   /// Who is in the cluster now.
@@ -119,7 +121,11 @@ public:
     return gate_.required_version();
   }
   /// The data directory has been raised to this version.
-  void set_data_version(base::cluster_version version);
+  void set_data_version(base::cluster_version version) noexcept {
+    gate_.set_data_version(version);
+  }
+  /// See `peer_gate::has_old_data`.
+  bool has_old_data() const { return gate_.has_old_data(); }
   /// Whether this node's site is not the active one. Any thread, at any time.
   bool is_standby() const noexcept { return sites_.is_standby(); }
   /// What a promotion of this node would keep. Any thread, at any time.

@@ -42,6 +42,14 @@ base::cluster_version peer_gate::required_version() const {
            : std::max(stored, actors::read_version_record(*node).target);
 }
 
+bool peer_gate::has_old_data() const {
+  const auto* node = shards_.node();
+  return options_.data_version < base::oldest_cluster_version
+         && (node == nullptr
+             || actors::read_version_record(*node).active
+                  < base::oldest_cluster_version);
+}
+
 // ---- admission -------------------------------------------------------------
 
 std::optional<links::ending> peer_gate::admit(const links::hello& own,
@@ -49,6 +57,9 @@ std::optional<links::ending> peer_gate::admit(const links::hello& own,
   // A node without data must join the recovered cluster and not the old one.
   if (recovery_.is_superseded() && !links::has_data(theirs))
     return links::superseded(own);
+  // An earlier program would serve clients at the old version meanwhile.
+  if (theirs.versions.lowest < own.versions.lowest && has_old_data())
+    return links::earlier_program(own, theirs);
   const auto known = knowledge_of(theirs);
   if (auto refused = theirs.is_edge ? check_edge(own, theirs, known.current)
                                     : roster_.refusal(own, theirs))

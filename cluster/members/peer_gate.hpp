@@ -58,6 +58,9 @@ public:
   void set_data_version(base::cluster_version version) noexcept {
     data_version_.store(version);
   }
+  /// Whether this node has started with data from before the oldest version,
+  /// and has not seen that version become active yet.
+  bool has_old_data() const;
 
 private:
   start_gate::knowledge knowledge_of(const links::hello& theirs) const;

@@ -24,6 +24,7 @@
 #include "server/monitoring/cluster_rules.hpp"
 #include "server/settings/options.hpp"
 #include "server/settings/shard_layout.hpp"
+#include "server/upgrade/raise_policy.hpp"
 #include "shard/split/split_record.hpp"
 #include "storage/encryption/directory_keys.hpp"
 #include "storage/encryption/encrypted_env.hpp"
@@ -39,6 +40,7 @@
 #include <map>
 #include <set>
 #include <stdexcept>
+#include <thread>
 #include <utility>
 
 namespace troupe::server {
@@ -123,6 +125,15 @@ bool would_found_alone(const config::cluster& from,
          && std::none_of(listed.begin(), listed.end(), is_in_other_site);
 }
 
+raise_policy raise_policy_of(const cluster::members::member_options& options) {
+  using enum raise_policy::role;
+  // The record of the sites is not loaded yet, but only a node that may be
+  // promoted has saved a position.
+  const auto role = options.position ? standby : voter;
+  return {options.data_version, options.own.is_edge ? edge : role,
+          options.voters};
+}
+
 /// Does the repair that an earlier start has requested.
 void follow_damage(const std::filesystem::path& directory,
                    std::shared_ptr<const storage::key_ring> keys,
@@ -167,6 +178,7 @@ struct membership::state {
       saved_position(options.position),
       counted(options.voters),
       data_version(options.data_version),
+      raise(raise_policy_of(options)),
       its(std::move(options)) {}
 
   /// Ends questions in time, as long as there are any.
@@ -179,6 +191,31 @@ struct membership::state {
       if (its.asked().open())
         watch();
     });
+  }
+
+  /// On any thread.
+  std::vector<raise_peer> raise_peers() const {
+    using enum raise_peer::program;
+    const auto nodes = its.nodes();
+    const auto links = its.link_status();
+    const auto own =
+      std::ranges::find(nodes, here, &cluster::members::known_node::number);
+    std::vector<raise_peer> peers;
+    for (const auto& node : nodes) {
+      if (node.number == here || its.is_edge(node.number))
+        continue;
+      auto& peer = peers.emplace_back(raise_peer{
+        node.name, unknown, own == nodes.end() || own->site == node.site});
+      const auto link =
+        std::ranges::find(links, node.number, &cluster::links::peer_status::node);
+      if (link == links.end())
+        continue;
+      if (const auto& lane = link->of.front(); lane.up)
+        peer.runs = current;
+      else if (lane.last_end.why == cluster::links::cause::no_common_version)
+        peer.runs = earlier;
+    }
+    return peers;
   }
 
   /// What the node's start waits for: the other nodes. On any thread.
@@ -199,10 +236,12 @@ struct membership::state {
           one.why = lane.last_end.text;
         }
     }
+    const auto old_data =
+      its.has_old_data() ? raise.explain(raise_peers()) + "; " : std::string{};
     if (is_edge)
-      return edge_waits_for(all);
+      return old_data + edge_waits_for(all);
     // What the directory has may be older than the last nodes that joined.
-    return waits_for(all, std::max<std::size_t>(counted, its.voters()));
+    return old_data + waits_for(all, std::max<std::size_t>(counted, its.voters()));
   }
 
   /// Lets the next start find the cluster without a replica of shard 0, even if
@@ -310,6 +349,7 @@ struct membership::state {
   std::optional<cluster::members::copy_position> saved_position;
   const std::size_t counted; ///< for majorities, when this node ran last
   base::cluster_version data_version; ///< as the data directory has it
+  const raise_policy raise;
   cluster::members::member its;
   std::string directory;
   std::string settings;                ///< see `settings_that_should_match`
@@ -448,8 +488,13 @@ membership::membership(const config::settings& given,
 membership::~membership() = default;
 
 void membership::join(actors::node_options& options) {
-  if (state_)
-    state_->its.join(options);
+  if (!state_)
+    return;
+  state_->its.join(options);
+  // Only nodes that are past this point agree on the cluster's time.
+  while (!state_->raise.may_open(state_->raise_peers(), state_->its.has_time()))
+    std::this_thread::sleep_for(std::chrono::milliseconds{20});
+  raise_data_version(base::oldest_cluster_version);
 }
 
 void membership::wait_for_place() const {

@@ -6,7 +6,18 @@
 #include "storage/data_format.hpp"
 #include "storage/error.hpp"
 
+#include <thread>
+
 namespace troupe::server {
+
+namespace {
+
+bool has_serving_version(const actors::shared_state& node) {
+  return actors::read_version_record(node).active
+         >= base::oldest_cluster_version;
+}
+
+} // namespace
 
 void check_max_version(const config::settings& settings) {
   const auto& directory = settings.node.data_dir;
@@ -25,7 +36,12 @@ void check_max_version(const config::settings& settings) {
 
 void upgrade_single_node(actors::node& node, log_writer& log) {
   const auto& options = node.options();
-  const auto warn = [&](const std::string& why) {
+  const auto give_up = [&](const std::string& why) {
+    if (!has_serving_version(node.shared()))
+      throw storage::storage_error{
+        "the node cannot serve before its data has cluster version "
+        + std::to_string(base::oldest_cluster_version) + ": " + why
+        + ". Check the disk, and start the node again"};
     log.warning("version", "the node cannot move to cluster version "
                              + std::to_string(options.max_version)
                              + ", and tries again at its next start: " + why);
@@ -34,10 +50,27 @@ void upgrade_single_node(actors::node& node, log_writer& log) {
     if (options.storage)
       storage::raise_format(options.storage->directory, options.max_version);
   } catch (const storage::storage_error& failure) {
-    return warn(failure.what());
+    return give_up(failure.what());
   }
   if (!actors::raise_version_alone(node, options.max_version))
-    warn("its shards did not log the version in time");
+    give_up("its shards did not log the version in time");
+}
+
+void raise_old_cluster(actors::node& node, log_writer& log) {
+  auto& shared = node.shared();
+  if (has_serving_version(shared))
+    return;
+  const auto before = actors::read_version_record(shared).active;
+  while (!has_serving_version(shared)) {
+    if (!shared.cut_off.load()) { // The proposals would only pile up.
+      actors::propose_target_version(shared, base::oldest_cluster_version);
+      actors::advance_version(shared);
+    }
+    std::this_thread::sleep_for(std::chrono::milliseconds{50});
+  }
+  log.info("version", "the nodes have raised the cluster from version "
+                        + std::to_string(before) + " to "
+                        + std::to_string(base::oldest_cluster_version));
 }
 
 } // namespace troupe::server

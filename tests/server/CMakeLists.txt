@@ -12,7 +12,7 @@ troupe_suites(server health_rules_test.cpp new_life_test.cpp options_test.cpp
 troupe_test_program(drain TIER quick LABELS server DEPENDS troupe::server)
 troupe_suites(drain drain_policy_test.cpp drain_progress_test.cpp)
 troupe_test_program(upgrade TIER quick LABELS server DEPENDS troupe::server)
-troupe_suites(upgrade upgrade_policy_test.cpp verification_report_test.cpp)
+troupe_suites(upgrade raise_policy_test.cpp upgrade_policy_test.cpp verification_report_test.cpp)
 
 troupe_scripts(server TIER standard LABELS server SCRIPTS access alarms client_news
   client_attributes faults latency limits listeners log long_work overload process proxy reconnect

@@ -111,8 +111,6 @@ void machine::start() {
   node_->start();
   if (!shape_.make_log)
     raise_version();
-  else
-    node_->shared().storage->log().use_segments();
 }
 
 void machine::raise_version() {

@@ -93,7 +93,7 @@ BOOST_AUTO_TEST_CASE(a_later_format_is_refused) {
 BOOST_AUTO_TEST_CASE(data_from_before_the_first_version_is_refused) {
   const auto old = std::to_string(troupe::base::first_cluster_version - 1);
   put("troupe-data " + old + "\nshards 16\n");
-  check_refusal(refusal(), {"cluster version " + old, "one release at a time"});
+  check_refusal(refusal(), {"format " + old, "no release", "backup"});
 }
 
 BOOST_AUTO_TEST_CASE(a_new_directory_stays_usable_for_the_previous_release) {

@@ -129,17 +129,15 @@ BOOST_AUTO_TEST_CASE(a_power_failure_keeps_each_group_whole_or_not_at_all) {
   const auto seed = test_seed();
   BOOST_TEST_CONTEXT("TROUPE_TEST_SEED=" << seed) {
     std::mt19937 random{seed};
-    options.uses_segments = false; // The first rounds write a log of version 9.
     content before;
     content after;
     for (int round = 0; round < 120; ++round) {
+      options.uses_segments = round >= 3; // The log begins in rows.
       {
         log_store log{options};
         auto model = content_of(log);
         BOOST_REQUIRE(model == before || model == after);
         log.start([](auto) {});
-        if (round >= 3)
-          log.use_segments();
         std::atomic<int> syncs_left{static_cast<int>(random() % 150)};
         disk.on_sync([&, here = std::this_thread::get_id()](auto) {
           if (std::this_thread::get_id() == here && --syncs_left < 0)

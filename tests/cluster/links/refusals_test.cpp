@@ -89,9 +89,9 @@ BOOST_AUTO_TEST_CASE(no_common_version) {
   later.versions = {3, 5};
   link_pair x{old, later};
   check(x, cause::no_common_version,
-        {"versions 1 to 2", "versions 3 to 5", "stop all nodes, upgrade them"});
+        {"versions 1 to 2", "versions 3 to 5", "stop all nodes"});
   link_pair reversed{later, old};
-  check(reversed, cause::no_common_version, {"stop all nodes, upgrade them"});
+  check(reversed, cause::no_common_version, {"stop all nodes"});
 }
 
 BOOST_AUTO_TEST_CASE(a_build_two_releases_ahead_is_told_to_upgrade_in_steps) {
@@ -101,7 +101,7 @@ BOOST_AUTO_TEST_CASE(a_build_two_releases_ahead_is_told_to_upgrade_in_steps) {
   later.versions = {7, 8};
   link_pair x{old, later};
   check(x, cause::no_common_version,
-        {"versions 7 to 8", "one release at a time", "cluster finalize"});
+        {"versions 7 to 8", "one release at a time", "cluster finalize", "or stop all nodes"});
 }
 
 BOOST_AUTO_TEST_CASE(a_peer_must_support_the_version_of_the_cluster) {

@@ -8,7 +8,9 @@ troupe_suites(simulator_cluster breaks_test.cpp cluster_test.cpp stories_test.cp
   impaired_test.cpp placed_test.cpp unlogged_test.cpp writers_test.cpp presence_test.cpp)
 troupe_batch(simulator_cluster_test fence.cpp nodes_sites.cpp run_sites.cpp site_load.cpp
   sites.cpp sites_test.cpp)
-troupe_batch(simulator_cluster_test disk_damage.cpp damage_test.cpp)
+troupe_batch(simulator_cluster_test disk_damage.cpp damage_test.cpp raise_test.cpp)
+troupe_test(simulator_cluster_raise TIER standard LABELS simulator
+  COMMAND simulator_cluster_test --color_output=no --run_test=raise_test)
 troupe_test(simulator_cluster_damage TIER standard LABELS simulator
   COMMAND simulator_cluster_test --color_output=no --run_test=damage_test)
 troupe_test(simulator_cluster_damage_chaos TIER chaos

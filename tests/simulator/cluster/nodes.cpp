@@ -1,6 +1,7 @@
 #include "tests/simulator/cluster/nodes.hpp"
 
 #include "actors/shards/backup/backup_cut.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/shards/feed_consumer.hpp"
 #include "actors/shards/shard_actor.hpp"
 #include "cluster/members/cluster_clock.hpp"
@@ -621,7 +622,9 @@ void nodes::watch() {
     watch_sites();
   for (auto& x : members_)
     if (x->on->up() && !x->listens
-        && !x->on->node().shared().layout.is_splitting()) {
+        && !x->on->node().shared().layout.is_splitting()
+        && actors::read_version_record(x->on->node().shared()).active
+             >= base::oldest_cluster_version) {
       const auto& all = x->on->node().shared().shard_actors;
       x->listens = std::all_of(all.begin(), all.end(), [](auto* actor) {
         return actor->consumer().has_proposed();

@@ -185,8 +185,8 @@ public:
     return up(node) && !members_[node]->held
            && !members_[node]->on->has_failed();
   }
-  /// Whether every shard has committed the node's start, after which the real
-  /// program opens its listeners.
+  /// Whether every shard has committed the node's start and old data is raised,
+  /// after which the real program opens its listeners.
   bool listens(std::uint32_t node) const { return members_[node]->listens; }
   /// The others have ended its life: it has to begin again.
   bool given_up(std::uint32_t node) const {

@@ -311,13 +311,10 @@ BOOST_AUTO_TEST_CASE(a_publish_before_its_claim_is_committed_is_noticed) {
 }
 
 BOOST_AUTO_TEST_CASE(a_finalization_outlasts_a_leader_and_loses_no_message) {
-  // Released data may still have the oldest version.
-  for (const auto version :
-       {troupe::base::oldest_cluster_version, released_version}) {
-    auto sums = ends_well(a_node_fails_within_a_finalization,
-                          {.settings_differ = false, .version = version});
-    BOOST_TEST(sums.counted["cluster.unlogged.sent"] > 0U);
-  }
+  auto sums =
+    ends_well(a_node_fails_within_a_finalization,
+              {.settings_differ = false, .version = released_version});
+  BOOST_TEST(sums.counted["cluster.unlogged.sent"] > 0U);
 }
 
 BOOST_AUTO_TEST_SUITE_END()
