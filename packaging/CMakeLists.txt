@@ -99,7 +99,7 @@ install(SCRIPT describe.cmake)
 # The copies have Debian's permissions. CPack's strict ones would make `triggers` executable.
 set(control ${CMAKE_CURRENT_BINARY_DIR}/debian)
 set(readable OWNER_READ OWNER_WRITE GROUP_READ WORLD_READ)
-foreach(name conffiles triggers preinst postinst prerm postrm)
+foreach(name conffiles triggers postinst prerm postrm)
   set(permissions ${readable})
   if(name MATCHES "^(pre|post)")
     list(APPEND permissions OWNER_EXECUTE GROUP_EXECUTE WORLD_EXECUTE)

@@ -156,13 +156,11 @@ bind = "127.0.0.1:{mqtt_port}"
 
 [http]
 bind = "127.0.0.1:{http_port}"
-{shards}{mqtt}{ctl})";
-
-constexpr std::string_view separate_copies = R"(
+{shards}
 [mqtt]
 # A client gets a copy for each subscription that matches, as Node-RED needs.
 copy_per_subscription = "all"
-)";
+{ctl})";
 
 constexpr std::string_view service_ctl = R"(
 [ctl]
@@ -259,7 +257,6 @@ cluster_plan::configuration_of(const planned_node& node) const {
     fmt::arg("mqtt_port", node.mqtt_port),
     fmt::arg("http_port", node.http_port),
     fmt::arg("shards", layout.empty() ? layout : "\n[shards]\n" + layout),
-    fmt::arg("mqtt", separates_copies ? separate_copies : std::string_view{}),
     fmt::arg("ctl", for_service ? service_ctl : std::string_view{}));
   const auto loaded = config::load({"troupe.toml", text, {}, {}});
   if (const auto* problems = std::get_if<std::vector<config::problem>>(&loaded))
@@ -285,10 +282,9 @@ std::string cluster_plan::to_json() const {
                {"mqtt_port", node.mqtt_port},
                {"http_port", node.http_port},
                {"certificates", boost::json::value_from(node.certificates)}});
-  return fmt::format("{{\"name\":{},\"service\":{},\"separate_copies\":{},"
-                     "\"nodes\":[\n{}\n]}}\n",
+  return fmt::format("{{\"name\":{},\"service\":{},\"nodes\":[\n{}\n]}}\n",
                      boost::json::serialize(boost::json::string_view{name}),
-                     for_service, separates_copies, lines);
+                     for_service, lines);
 }
 
 base::result<cluster_plan> cluster_plan::from_json(const std::string& text) {
@@ -310,9 +306,6 @@ base::result<cluster_plan> cluster_plan::from_json(const std::string& text) {
     take(root, "name", plan.name);
     take(root, "service", plan.for_service);
     take(root, "nodes", entries);
-    plan.separates_copies = false;
-    if (root.as_object().contains("separate_copies"))
-      take(root, "separate_copies", plan.separates_copies);
     for (const auto& entry : entries) {
       auto& node = plan.nodes.emplace_back();
       take(entry, "number", node.number);

@@ -43,9 +43,6 @@ struct cluster_plan {
   std::string name;
   bool for_service = false; ///< whether nodes use the systemd service's paths
   std::vector<planned_node> nodes;
-  /// Whether nodes get `mqtt.copy_per_subscription`. It is false in a plan from
-  /// before that setting, so that further nodes behave as the others do.
-  bool separates_copies = true;
   /// What `create` asks for; 0 and empty: the defaults. They are not stored,
   /// because further nodes take them from the cluster.
   std::uint32_t shards = 0;

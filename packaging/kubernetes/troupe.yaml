@@ -114,7 +114,6 @@ data:
 metadata:
   name: "troupe"
   labels: { app: "troupe" }
-  annotations: { troupe/copy-per-subscription: "all" }
 
 ---
 # A storing pod reads the zone of its machine.

@@ -86,18 +86,11 @@ class Folders(SetupCase):
             self.assertEqual({"count": 16, "topic_keys": ["cmd/+", "config/+"]},
                              self.settings(name)["shards"])
 
-    def test_only_a_new_cluster_sends_a_copy_for_each_subscription(self):
+    def test_every_node_sends_a_copy_for_each_subscription(self):
         self.setup("create", *THREE)
         self.setup("add", "d=192.0.2.4")
         for name in "ad":
             self.assertEqual({"copy_per_subscription": "all"}, self.settings(name)["mqtt"])
-        file = self.plant / "ca/nodes.json"
-        earlier = json.loads(file.read_text())
-        del earlier["separate_copies"]
-        file.write_text(json.dumps(earlier))
-        for name, host in (("e", "192.0.2.5"), ("f", "192.0.2.6")):
-            self.setup("add", f"{name}={host}")
-            self.assertNotIn("mqtt", self.settings(name))
 
     def test_certificates_pass_a_strict_check_and_cannot_sign_others(self):
         self.setup("create", *THREE)

@@ -75,29 +75,9 @@ class Image(InFolder):
         self.assertIn("no client could authenticate", answer.stderr)
         self.check(file.read_text(), {"TROUPE_ALLOW_ANONYMOUS": "true"}, {})
 
-    def test_only_a_new_volume_sends_a_copy_for_each_subscription(self) -> None:
-        config, script = self.folder / "troupe.toml", self.folder / "entrypoint"
-        config.write_text((IMAGE / "troupe.toml").read_text())
-        script.write_text((IMAGE / "troupe-entrypoint").read_text().replace(
-            CONFIG, str(config)).replace(
-            'exec troupe "$@"', f'exec "{PROGRAM}" config show --config "{config}"'))
-
-        def copies(volume: str, data_format: int | None, **variables: str) -> str:
-            data = self.folder / volume
-            data.mkdir(exist_ok=True)
-            if data_format:
-                (data / "format").write_text(f"troupe-data {data_format}\nshards 16\n")
-            shown = run("sh", script, "serve", "--config", config, env={
-                "PATH": os.environ["PATH"], "TROUPE_ALLOW_ANONYMOUS": "true",
-                "TROUPE_NODE__DATA_DIR": str(data), **variables}).stdout
-            return str(tomllib.loads(shown)["mqtt"]["copy_per_subscription"])
-
-        self.assertEqual(["all"] * 3, [copies("new", x) for x in (None, 11, 1011)])
-        self.assertEqual(["none"] * 2, [copies("old", x) for x in (10, 11)])
-        self.assertEqual("none", copies("encrypted", 1009))
-        self.assertEqual("mqtt5", copies("old", 11, TROUPE_MQTT__COPY_PER_SUBSCRIPTION="mqtt5"))
-        config.write_text(config.read_text().replace(" # for new volumes", ""))
-        self.assertEqual("all", copies("old", 11))
+    def test_the_image_sends_a_copy_for_each_subscription(self) -> None:
+        config = tomllib.loads((IMAGE / "troupe.toml").read_text())
+        self.assertEqual("all", config["mqtt"]["copy_per_subscription"])
 
     def test_ports_and_directories_are_those_of_the_configuration(self) -> None:
         config = tomllib.loads((IMAGE / "troupe.toml").read_text())

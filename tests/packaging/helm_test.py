@@ -4,9 +4,6 @@
 container_test.py checks those of the default values, and kubernetes_test.py runs them.
 """
 
-import http.server
-import json
-import threading
 import tomllib
 import unittest
 from typing import Any
@@ -25,40 +22,6 @@ def objects_in(text: str) -> Objects:
 
 def rendered(release: str = "plant", **values: object) -> Objects:
     return objects_in(helm("template", release, CHART, values=json.dumps(values)))
-
-
-def upgraded(installed: Objects) -> Objects:
-    """Renders an upgrade against an API server that has only the release's ConfigMap."""
-    answers: dict[str, Any] = {
-        "/version": {"major": "1", "minor": "35", "gitVersion": "v1.35.0"},
-        "/api": {"versions": ["v1"]},
-        "/apis": {"groups": [{"name": x, "versions": [{"groupVersion": f"{x}/v1", "version": "v1"}]}
-                             for x in ("apps", "policy")]},
-        "/api/v1/namespaces/default/configmaps/plant": installed["ConfigMap", "plant"]}
-    for version, kind in {(x["apiVersion"], x["kind"]) for x in installed.values()}:
-        listing = answers.setdefault(f"/apis/{version}" if "/" in version else "/api/v1",
-                                     {"groupVersion": version, "resources": []})
-        listing["resources"].append({"name": kind.lower() + "s", "kind": kind, "namespaced": True})
-
-    class Handler(http.server.BaseHTTPRequestHandler):
-        def do_GET(self) -> None:
-            answer = answers.get(self.path.partition("?")[0])
-            self.send_response(200 if answer else 404)
-            self.send_header("Content-Type", "application/json")
-            self.end_headers()
-            self.wfile.write(json.dumps(answer or {}).encode())
-
-        def log_message(self, *_: Any) -> None:
-            pass
-
-    with http.server.HTTPServer(("127.0.0.1", 0), Handler) as server:
-        threading.Thread(target=server.serve_forever).start()
-        try:
-            return objects_in(helm("template", "plant", CHART, "--is-upgrade", "--dry-run=server",
-                                   "--namespace=default", "--disable-openapi-validation",
-                                   f"--kube-apiserver=http://127.0.0.1:{server.server_port}"))
-        finally:
-            server.shutdown()
 
 
 class Chart(unittest.TestCase):
@@ -140,7 +103,7 @@ class Chart(unittest.TestCase):
         self.assertEqual(first, scaled)
         self.assertNotEqual(first, changed)
 
-    def test_only_a_new_release_sends_a_copy_for_each_subscription(self) -> None:
+    def test_a_copy_for_each_subscription_is_sent_unless_the_operator_chooses(self) -> None:
         name = "TROUPE_MQTT__COPY_PER_SUBSCRIPTION"
 
         def copies(objects: Objects) -> list[str]:
@@ -149,10 +112,6 @@ class Chart(unittest.TestCase):
                     if variable["name"] == name]
 
         self.assertEqual(["all"] * 2, copies(rendered()))
-        self.assertEqual(["all"] * 2, copies(upgraded(upgraded(rendered()))))
-        earlier = rendered()
-        del earlier["ConfigMap", "plant"]["metadata"]["annotations"]
-        self.assertEqual([], copies(upgraded(upgraded(earlier))))
         self.assertEqual(["none"] * 2, copies(rendered(env=[{"name": name, "value": "none"}])))
         self.assertEqual([], copies(rendered(extraConfig='mqtt.copy_per_subscription = "mqtt5"')))
 

@@ -78,19 +78,15 @@ class InstallTest(unittest.TestCase):
         manual = self.on.run("man", "-w", "troupe", "troupe.toml").stdout
         self.assertEqual(2, len(manual.splitlines()), manual)
 
-    def test_only_a_new_installation_sends_a_copy_for_each_subscription(self):
+    def test_an_upgrade_never_edits_the_operator_s_choice_of_copies(self):
         line = '\ncopy_per_subscription = "all"\n'
         config = self.on.path("/etc/troupe/troupe.toml")
         self.install()
-        self.install(NEW)
         self.assertIn(line, config.read_text())
-        config.write_text(config.read_text().replace(line, "\n"))
-        # dpkg replaces the unchanged file of an earlier release in the same way.
-        self.on.dpkg("--unpack", packages[NEW])
-        config.write_text(config.read_text().replace("\n[mqtt]\n", "\n[mqtt]" + line))
-        self.on.dpkg("--configure", "troupe")
-        self.assertIn("\n#" + line[1:], config.read_text())
-        self.assertEqual(["troupe.toml"], [x.name for x in config.parent.iterdir()])
+        chosen = config.read_text().replace(line, "\n")
+        config.write_text(chosen)
+        self.install(NEW)
+        self.assertEqual(chosen, config.read_text())
 
     def test_purging_a_replaced_variant_leaves_the_data_to_the_installed_one(self):
         self.install()

@@ -137,7 +137,7 @@ class PackageTest(unittest.TestCase):
                                             program).stdout)
 
     def test_maintainer_scripts_are_right_for_their_shell(self):
-        for name in ("preinst", "postinst", "prerm", "postrm"):
+        for name in ("postinst", "prerm", "postrm"):
             run("sh", "-n", self.control / name)
             run("shellcheck", self.control / name)
 

@@ -46,15 +46,6 @@ data_dir = "/var/lib/troupe"
 socket = "/run/troupe/troupe.sock"
 {{- end }}
 
-{{/* "all" for a new release. An upgrade keeps what the release's ConfigMap says, or nothing. */}}
-{{- define "troupe.copies" -}}
-{{- if .Release.IsInstall -}}
-all
-{{- else -}}
-{{- lookup "v1" "ConfigMap" .Release.Namespace .Release.Name | dig "metadata" "annotations" "troupe/copy-per-subscription" "" -}}
-{{- end -}}
-{{- end }}
-
 {{/* Not empty if storing pods have to ask the API for their zone. */}}
 {{- define "troupe.looksUpZone" -}}
 {{- if and (dig "zoneLookup" true .Values.storage) (semverCompare "<1.35.0-0" .Capabilities.KubeVersion.Version) -}}

@@ -9,6 +9,3 @@ data:
 metadata:
   name: {{ quote .Release.Name }}
   labels: { app: {{ quote .Release.Name }} }
-  {{- with include "troupe.copies" . }}
-  annotations: { troupe/copy-per-subscription: {{ quote . }} }
-  {{- end }}

@@ -5,10 +5,7 @@
 {{- $_ := set $annotations "checksum/config" (sha256sum $config) }}
 {{- end }}
 {{- /* The operator's own setting, in extraConfig or env, comes first. */}}
-{{- $copies := include "troupe.copies" . }}
-{{- if regexMatch "(?im)^[^#\n]*copy_per_subscription" (print .Values.extraConfig "\n" (toYaml .Values.env)) }}
-{{- $copies = "" }}
-{{- end }}
+{{- $namesCopies := regexMatch "(?im)^[^#\n]*copy_per_subscription" (print .Values.extraConfig "\n" (toYaml .Values.env)) }}
 {{- /* A repository may have its own tag or digest. */}}
 {{- $tag := .Values.image.tag | default (ternary "" .Chart.AppVersion (contains ":" (base .Values.image.repository))) }}
 {{- $image := list .Values.image.repository $tag | compact | join ":" | quote }}
@@ -142,10 +139,10 @@ spec:
             - name: TROUPE_CLUSTER__ROLE
               value: edge
             {{- end }}
-            {{- with $copies }}
+            {{- if not $namesCopies }}
             # A client gets a copy for each subscription that matches, as Node-RED needs.
             - name: TROUPE_MQTT__COPY_PER_SUBSCRIPTION
-              value: {{ quote . }}
+              value: "all"
             {{- end }}
             {{- with $.Values.env }}
             {{- toYaml . | nindent 12 }}
