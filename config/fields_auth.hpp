@@ -15,8 +15,6 @@ inline constexpr std::string_view about<auth> =
 
 template <>
 inline const auto fields<auth> = field_list{
-  field{&auth::test_method, "test_method", reload::hot,
-        "This setting has no effect and can be removed."},
   field{&auth::timeout,
         "timeout",
         {100ms, 10min},

@@ -211,11 +211,6 @@ inline const auto fields<durable> = field_list{
         "Whether a message that keeps ending the connections of a durable "
         "session or a shared group, while they take other messages, becomes a "
         "dead letter. Otherwise later messages wait behind it."},
-  field{
-    &durable::reorder_for_poison, "reorder_for_poison", reload::hot,
-    "Whether any message of another topic or publisher may pass a possible "
-    "poison message. More of them then become dead letters without an "
-    "operator, but a client on a bad line may get its messages out of order."},
   field{&durable::dead_letter_max_bytes,
         "dead_letter_max_bytes",
         {1_KB, 1'048'576_MB},

@@ -31,7 +31,6 @@ public:
   void anonymous_access();
   void same_address();
   /// Settings of earlier versions.
-  void without_effect();
   /// Sections that are filled in, but are off because `enable` is missing.
   void forgotten_enable();
   void node_name();
@@ -166,11 +165,6 @@ void checker::same_address() {
                                        + first->second
                                        + " too: give one of them another"));
   }
-}
-
-void checker::without_effect() {
-  if (s_.auth.test_method)
-    warnings_.push_back(about("auth.test_method", "has no effect: remove it"));
 }
 
 void checker::expect_enable(const std::string& key,
@@ -526,7 +520,6 @@ void check_rules(const settings& s, const origin_map& origins,
   checker c{s, origins, problems, warnings};
   c.anonymous_access();
   c.same_address();
-  c.without_effect();
   c.forgotten_enable();
   c.node_name();
   c.paths();

@@ -41,25 +41,25 @@ inline constexpr std::array choices<ack_policy> =
 /// Whether a member of a cluster stores shards.
 enum class node_role : std::uint8_t { storage, edge };
 template <>
-inline constexpr std::array
-  choices<node_role> = std::to_array<std::string_view>({"storage", "edge"});
+inline constexpr std::array choices<node_role> =
+  std::to_array<std::string_view>({"storage", "edge"});
 
 /// When a connection's output is written to its socket.
 enum class flush_policy : std::uint8_t { turn, message };
 template <>
-inline constexpr std::array
-  choices<flush_policy> = std::to_array<std::string_view>({"turn", "message"});
+inline constexpr std::array choices<flush_policy> =
+  std::to_array<std::string_view>({"turn", "message"});
 
 enum class log_level : std::uint8_t { trace, debug, info, warning, error, off };
 template <>
 inline constexpr std::array choices<log_level> =
-  std::to_array<std::string_view>({"trace", "debug", "info", "warning", "error",
-                                   "off"});
+  std::to_array<std::string_view>(
+    {"trace", "debug", "info", "warning", "error", "off"});
 
 enum class log_format : std::uint8_t { text, json };
 template <>
-inline constexpr std::array
-  choices<log_format> = std::to_array<std::string_view>({"text", "json"});
+inline constexpr std::array choices<log_format> =
+  std::to_array<std::string_view>({"text", "json"});
 
 /// Clients whose connections the log tells of.
 enum class client_lines : std::uint8_t { all, dropped, none };
@@ -70,8 +70,8 @@ inline constexpr std::array choices<client_lines> =
 /// What a user name that is in no line of the file means.
 enum class unknown_user : std::uint8_t { ignore, deny };
 template <>
-inline constexpr std::array
-  choices<unknown_user> = std::to_array<std::string_view>({"ignore", "deny"});
+inline constexpr std::array choices<unknown_user> =
+  std::to_array<std::string_view>({"ignore", "deny"});
 
 enum class password_precedence : std::uint8_t { clientid, username, either };
 template <>
@@ -268,7 +268,6 @@ struct durable {
   byte_size reply_reserve = 64_MB;
   std::optional<byte_size> dead_letter_max_bytes;
   bool set_poison_aside = true;
-  bool reorder_for_poison = false;
 };
 
 /// `[durability]`: what an acknowledgement promises.
@@ -342,7 +341,6 @@ struct move_link {
 
 /// `[auth]`
 struct auth {
-  bool test_method = false;
   milliseconds timeout = 15s;
   bool explicit_head_office = true;
   std::string bans_file;
@@ -536,8 +534,8 @@ struct ctl {
 
 enum class mfa_mechanism : std::uint8_t { none, totp };
 template <>
-inline constexpr std::array
-  choices<mfa_mechanism> = std::to_array<std::string_view>({"none", "totp"});
+inline constexpr std::array choices<mfa_mechanism> =
+  std::to_array<std::string_view>({"none", "totp"});
 
 /// `[dashboard]`
 struct dashboard {

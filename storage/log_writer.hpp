@@ -92,7 +92,7 @@ private:
   /// By shard the last of its entries that `move_when_trimmed` is about, or
   /// that are so large themselves.
   std::map<std::uint16_t, std::uint64_t> heavy_;
-  bool lighter_ = false; ///< much was trimmed, and nothing moved yet
+  bool lighter_ = false;            ///< much was trimmed, and nothing moved yet
   bool is_sealed_ = true;           ///< an empty group follows the last one
   std::vector<log_record> records_; ///< of the group
   std::vector<log_record> late_; ///< see `broken_rules::tells_before_it_writes`

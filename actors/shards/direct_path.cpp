@@ -162,9 +162,7 @@ void direct_path::recovered(shard::log_index /*applied*/) {
                                             access_.state().records().packed());
 }
 
-void direct_path::add_start() {
-  proposer_.add_first(shard::restart_command{});
-}
+void direct_path::add_start() { proposer_.add_first(shard::restart_command{}); }
 
 void direct_path::divide(std::span<split_share> to) {
   claims_->registry().divide([&](std::string_view client_id) {

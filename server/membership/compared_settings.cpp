@@ -35,7 +35,6 @@ constexpr std::string_view should_match[] = {
   "auth.certificate.",
   "auth.explicit_head_office",
   "auth.guard.",
-  "auth.test_method",
   "auth.users.precedence",
   "auth.users.scram",
   "auth.users.unknown",

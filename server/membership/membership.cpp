@@ -206,8 +206,8 @@ struct membership::state {
         continue;
       auto& peer = peers.emplace_back(raise_peer{
         node.name, unknown, own == nodes.end() || own->site == node.site});
-      const auto link =
-        std::ranges::find(links, node.number, &cluster::links::peer_status::node);
+      const auto link = std::ranges::find(links, node.number,
+                                          &cluster::links::peer_status::node);
       if (link == links.end())
         continue;
       if (const auto& lane = link->of.front(); lane.up)
@@ -241,7 +241,8 @@ struct membership::state {
     if (is_edge)
       return old_data + edge_waits_for(all);
     // What the directory has may be older than the last nodes that joined.
-    return old_data + waits_for(all, std::max<std::size_t>(counted, its.voters()));
+    return old_data
+           + waits_for(all, std::max<std::size_t>(counted, its.voters()));
   }
 
   /// Lets the next start find the cluster without a replica of shard 0, even if

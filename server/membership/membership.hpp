@@ -76,8 +76,9 @@ public:
   membership(const membership&) = delete;
   membership& operator=(const membership&) = delete;
 
-  /// Begins to answer the other nodes. With data from before the oldest version,
-  /// it waits as `raise_policy` demands, and then raises the file `format`.
+  /// Begins to answer the other nodes. With data from before the oldest
+  /// version, it waits as `raise_policy` demands, and then raises the file
+  /// `format`.
   /// @throws storage::storage_error  that file cannot be written.
   void join(actors::node_options& options);
   /// When the node has started: until the other nodes can rely on it, unless

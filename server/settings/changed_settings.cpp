@@ -256,7 +256,11 @@ json::object with_nested_keys(const json::object& dotted) {
 }
 
 changed_settings::changed_settings(std::string_view record)
-  : sections_(json::parse(record).as_object()) {}
+  : sections_(json::parse(record).as_object()) {
+  // An unknown key would keep all other changes out of force.
+  for (const auto* removed : {"auth.test_method", "durable.reorder_for_poison"})
+    forget(removed);
+}
 
 std::string changed_settings::to_record() const {
   return json::serialize(sections_);

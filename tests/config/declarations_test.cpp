@@ -40,8 +40,8 @@ bool demands_more(const setting& s) {
 std::string other_value(const setting& s) {
   if (demands_more(s))
     return s.initial;
-  if (key_of(s) == "cluster.max_version") // Topic keys need this version.
-    return "10";
+  if (key_of(s) == "cluster.max_version")
+    return "12";
   if (key_of(s) == "auto_subscribe.topics" || key_of(s) == "rewrite.rules")
     return "[{ topic = \"a\" }]";
   static const std::vector<std::string> candidates = {"true",

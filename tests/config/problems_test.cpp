@@ -207,11 +207,21 @@ BOOST_AUTO_TEST_CASE(a_variable_in_two_spellings_is_a_problem) {
                 "TROUPE_MQTT__UPGRADE_QOS too");
 }
 
-BOOST_AUTO_TEST_CASE(what_has_no_effect_or_another_one_is_warned_of) {
-  const auto old = must_load(set({"auth.test_method=true"}));
-  BOOST_TEST_REQUIRE(old.warnings.size() == 1U);
-  BOOST_TEST(to_string(old.warnings[0])
-             == "--set: auth.test_method: has no effect: remove it");
+BOOST_AUTO_TEST_CASE(a_removed_setting_is_refused_like_any_unknown_one) {
+  for (const std::string key :
+       {"auth.test_method", "durable.reorder_for_poison"})
+    BOOST_TEST(problem_of(set({key + "=true"})).contains("no such setting"));
+}
+
+BOOST_AUTO_TEST_CASE(only_versions_that_serve_can_be_the_highest) {
+  BOOST_TEST(problem_of(set({"cluster.max_version=11"}))
+               .contains("is 11, but this program supports 12 to "));
+  BOOST_TEST(
+    must_load(set({"cluster.max_version=12"})).values.cluster.max_version
+    == 12U);
+}
+
+BOOST_AUTO_TEST_CASE(what_may_have_another_effect_than_meant_is_warned_of) {
   const auto open =
     must_load(set({"listeners.tcp.default.mountpoint=dev-${clientid}"}));
   BOOST_TEST_REQUIRE(open.warnings.size() == 1U);

@@ -8,7 +8,7 @@ endif()
 troupe_suites(server health_rules_test.cpp new_life_test.cpp options_test.cpp
   service_manager_test.cpp shared_rules_test.cpp placement_checks_test.cpp
   backup_schedule_test.cpp site_monitoring_test.cpp shard_layout_test.cpp
-  split_checks_test.cpp ${optional})
+  split_checks_test.cpp changed_settings_test.cpp ${optional})
 troupe_test_program(drain TIER quick LABELS server DEPENDS troupe::server)
 troupe_suites(drain drain_policy_test.cpp drain_progress_test.cpp)
 troupe_test_program(upgrade TIER quick LABELS server DEPENDS troupe::server)

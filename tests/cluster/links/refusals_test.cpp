@@ -101,7 +101,8 @@ BOOST_AUTO_TEST_CASE(a_build_two_releases_ahead_is_told_to_upgrade_in_steps) {
   later.versions = {7, 8};
   link_pair x{old, later};
   check(x, cause::no_common_version,
-        {"versions 7 to 8", "one release at a time", "cluster finalize", "or stop all nodes"});
+        {"versions 7 to 8", "one release at a time", "cluster finalize",
+         "or stop all nodes"});
 }
 
 BOOST_AUTO_TEST_CASE(a_peer_must_support_the_version_of_the_cluster) {

@@ -1,7 +1,7 @@
 #include "tests/simulator/cluster/nodes.hpp"
 
-#include "actors/shards/backup/backup_cut.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
+#include "actors/shards/backup/backup_cut.hpp"
 #include "actors/shards/feed_consumer.hpp"
 #include "actors/shards/shard_actor.hpp"
 #include "cluster/members/cluster_clock.hpp"
