@@ -4,6 +4,7 @@
 container_test.py checks those of the default values, and kubernetes_test.py runs them.
 """
 
+import json
 import tomllib
 import unittest
 from typing import Any

@@ -8,6 +8,7 @@
 #include <boost/test/unit_test.hpp>
 
 #include <algorithm>
+#include <array>
 #include <functional>
 
 BOOST_AUTO_TEST_SUITE(raise_test)
@@ -33,14 +34,14 @@ public:
   unsigned steps_on(std::uint32_t node) {
     const auto& shared = all.on(node).node().shared();
     const auto record = troupe::actors::read_version_record(shared);
-    unsigned steps = (record.target >= oldest_cluster_version ? 1 : 0)
+    unsigned taken = (record.target >= oldest_cluster_version ? 1 : 0)
                      + (record.active >= oldest_cluster_version ? 1 : 0);
     for (std::uint16_t i = 0; i < nodes::shards; ++i) {
       const auto version = shared.shard_actors[i]->state().cluster_version();
-      steps += version >= oldest_cluster_version ? 1 : 0;
-      steps += shared.records.find(troupe::shard::shard_version_key(i)) ? 1 : 0;
+      taken += version >= oldest_cluster_version ? 1 : 0;
+      taken += shared.records.find(troupe::shard::shard_version_key(i)) ? 1 : 0;
     }
-    return steps;
+    return taken;
   }
   static constexpr unsigned steps = 2 * nodes::shards + 2;
 
