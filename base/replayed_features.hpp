@@ -1,7 +1,7 @@
 #pragma once
-// The features that every serving node has. They remain because old logs are
-// replayed with their old results, and old data directories are opened (ADR
-// 26). Only sources include this header.
+// The features that every serving node has. They remain so that old logs are
+// replayed with their old results, and old data directories open (ADR 26).
+// Only sources include this header.
 
 #include "base/cluster_version.hpp"
 

@@ -82,8 +82,7 @@ struct presence_change {
   std::uint64_t connection = 0; ///< see `shard::connection_number`
   std::int64_t at_ms = 0;
   std::string detail{}; ///< the address if `online`, and otherwise the reason
-  /// Only in the first report of a connection, and with the feature
-  /// `device_certificates`.
+  /// Only in the first report of a connection.
   std::optional<net::certificate_facts> certificate{};
 
   friend bool operator==(const presence_change&,
@@ -153,8 +152,7 @@ struct update_executions {
                          const update_executions&) = default;
 };
 
-/// Has no effect, and the outcome `conflict`, without the job's plan or the
-/// feature `job_rosters`.
+/// Has no effect, and the outcome `conflict`, without the job's plan.
 struct update_roster {
   std::string job{};
   std::vector<roster_entry> entries{};
@@ -213,7 +211,7 @@ struct timeline_note {
   friend bool operator==(const timeline_note&, const timeline_note&) = default;
 };
 /// Adds events that happened outside the shard to the timelines of its devices,
-/// and skips other names. It needs the feature `timelines`.
+/// and skips other names.
 struct note_events {
   std::vector<timeline_note> items{};
 

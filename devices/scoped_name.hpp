@@ -6,8 +6,8 @@
 
 namespace troupe::devices {
 
-/// `NAME/TENANT`, or the name alone for the head office. What a tenant created
-/// before `features::scoped_names` has the name alone as its key too.
+/// `NAME/TENANT`, or the name alone for the head office. Stored data may have a
+/// tenant's file or job under the name alone too.
 inline std::string scoped_name(std::string_view name, std::string_view tenant) {
   std::string key{name};
   if (!tenant.empty())

@@ -24,7 +24,7 @@ enum class timeline_kind : std::uint8_t {
   command,         ///< The subject is the topic of a message with a receipt.
   session_expired,
   messages_discarded,
-  certificate, ///< It needs the feature `device_certificates`.
+  certificate,
 };
 inline constexpr auto timeline_kind_names = std::to_array<std::string_view>(
   {"created", "connected", "disconnected", "missing", "login_refused",

@@ -146,7 +146,7 @@ struct subscribe_command {
   std::uint32_t token = 0;
   /// See `hold_loss::unread`. Empty: the owner has had all stored messages.
   std::vector<cursor> unread{};
-  /// For `session_record::retained`; needs `features::exact_checkpoints`.
+  /// For `session_record::retained`.
   std::vector<retained_cursor> retained{};
 };
 
@@ -158,7 +158,7 @@ struct checkpoint_command {
   /// the session's shard knew of that.
   std::vector<kept_message> kept;
   std::vector<cursor> cursors; ///< done up to here; those that have moved
-  // The rest needs `features::exact_checkpoints`.
+  // The logs before version 11 lack the rest.
   /// If not empty: the Packet Identifiers of all kept messages in flight,
   /// oldest first. `kept` lacks those that the record has already.
   std::vector<std::uint16_t> open{};
@@ -203,8 +203,7 @@ struct outbound_command {
   /// Of these, what shards keep for groups: they need not any more.
   std::vector<group_place> taken;
   client_ref who; ///< waits
-  /// Is applied after the states, or null. It needs
-  /// `features::exact_checkpoints`.
+  /// Is applied after the states, or null.
   std::shared_ptr<const checkpoint_command> checkpoint{};
 };
 

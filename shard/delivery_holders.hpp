@@ -20,7 +20,7 @@ inline bool is_kept_holder(std::string_view name) noexcept {
 }
 
 /// A `fetch_read` of a sink with this limit returns no messages, and has the
-/// subscriber's cursor as `up_to`. It needs `features::kept_deliveries`.
+/// subscriber's cursor as `up_to`.
 inline constexpr std::size_t only_the_cursor = 0;
 
 } // namespace troupe::shard

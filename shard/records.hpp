@@ -27,7 +27,7 @@ struct subscription_record {
   protocol::subscription_options options;
   std::uint32_t identifier = 0; ///< Subscription Identifier, 0: none
   bool exclusive = false;
-  bool knows_sent = false; ///< `sent` holds; needs `features::sent_filters`
+  bool knows_sent = false; ///< `sent` holds; false in rows before version 12
   /// Set only for `$stream/NAME`, which is not shared: where reading continues.
   std::shared_ptr<const std::string> stream_cursor{};
   protocol::sent_filters_ptr sent{};

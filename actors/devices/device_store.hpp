@@ -126,7 +126,7 @@ public:
   std::vector<base::result<std::optional<devices::job_progress>>>
   progress(std::string_view job) const;
 
-  /// Makes the durable subscriptions that were stored before version 8 receive
+  /// Makes the durable subscriptions that are older than all devices receive
   /// answers. It must succeed before the first kind is created, and again
   /// before the first device with a dotted name.
   base::result<void> mirror_old_subscriptions() const;

@@ -26,10 +26,9 @@ public:
       window_(window),
       proof_(proof) {}
 
-  /// @param wait  with 0, no acknowledgement waits. Without this call, the
-  ///              streams send no `delivery_note`.
-  void enable(std::chrono::milliseconds wait, bool has_other_shards) noexcept {
-    is_enabled_ = true;
+  /// @param wait  with 0, no acknowledgement waits.
+  void configure(std::chrono::milliseconds wait,
+                 bool has_other_shards) noexcept {
     wait_ = wait;
     has_other_shards_ = has_other_shards;
   }
@@ -37,7 +36,6 @@ public:
   std::chrono::milliseconds distance_min() const noexcept {
     return std::max(wait_, wait_min) / 10;
   }
-  bool is_enabled() const noexcept { return is_enabled_; }
   /// @param nodes  the incarnations that the shard's state knows.
   void set_nodes(std::span<const shard::applied_row::proposer> nodes,
                  shard::time_point now);
@@ -98,7 +96,6 @@ private:
   feed_streams& streams_;
   const feed_window& window_;
   const term_proof& proof_;
-  bool is_enabled_ = false;
   bool has_other_shards_ = false;
   std::chrono::milliseconds wait_{0};
   std::vector<peer> peers_;

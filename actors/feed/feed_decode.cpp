@@ -423,7 +423,7 @@ publication_batch decode_publication_batch(std::span<const std::uint8_t> bytes,
       x.repeated = from.getRepeated();
       x.messages = read_numbered(from, in);
       const auto publishers = shard::checked(from.getPublishers(), in);
-      if (publishers.size() != 0 && publishers.size() != x.messages.size())
+      if (publishers.size() != x.messages.size())
         throw shard::record_error{"a batch does not name all its publishers"};
       x.publishers.reserve(publishers.size());
       for (const auto one : publishers)

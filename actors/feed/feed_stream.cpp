@@ -139,7 +139,7 @@ void feed_stream::send(const feed_summary& summarize,
     return;
   const bool was_idle = delivered_ == frames_;
   sending_at_ = now;
-  if (!std::exchange(has_begun_, true) && watch_.is_enabled()) {
+  if (!std::exchange(has_begun_, true)) {
     note_awaited_copies();
     // Acknowledgements of the earlier stream may wait for any node.
     awaited_.push_back({delivery_note::all_nodes, sent_, sent_});

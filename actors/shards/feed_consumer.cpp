@@ -440,8 +440,7 @@ void feed_consumer::take(const feed_reset& x) {
   if (const auto& pending = proposer_.pending();
       pending != nullptr
       && !shard::fenced_since(
-        static_cast<std::uint16_t>(x.fences - pending->fences), x.fenced,
-        !pending->publishers.empty()))
+        static_cast<std::uint16_t>(x.fences - pending->fences), x.fenced, true))
     proposer_.refused(); // it was, or it will be
   if (missed != nullptr) // These may be void, so they get no acknowledgement.
     std::erase_if(missed->commands, [this](const shard::command& command) {

@@ -28,8 +28,8 @@ void relay_source::follow_log() {
   const auto& state = replica_.state();
   server_.relay().set_nodes(state.proposers(), reactor_.now());
   server_.watch().set_nodes(state.proposers(), reactor_.now());
-  server_.watch().enable(reactor_.dials().order_wait,
-                         reactor_.dials().shards > 1);
+  server_.watch().configure(reactor_.dials().order_wait,
+                            reactor_.dials().shards > 1);
 }
 
 void relay_source::run() {
@@ -65,7 +65,7 @@ relay_source::unheard_fences(const publication_batch& batch) {
       latest = node.unheard_fences;
   return shard::fenced_since(
     static_cast<std::uint16_t>(state.fences_of(batch.life) - batch.fences),
-    latest, batch.publishers.size() == batch.messages.size());
+    latest, true);
 }
 
 bool relay_source::needs_log(const protocol::message& message) {

@@ -5,7 +5,7 @@
 
 namespace troupe::shard {
 
-/// Serves old logs, and clusters that are not finalized. Its decisions must not
+/// Replays old logs, and ends the leases from them. Its decisions must not
 /// change, because a replay has to store the same rows.
 class legacy_assignment final : public group_assignment {
 public:

@@ -24,7 +24,7 @@ struct queued_frame {
     leader.set_serving(true, 1);
     leader.proof().set_voters(std::vector{shard::node_id{1}, shard::node_id{3},
                                           shard::node_id{is_voter ? 2U : 4U}});
-    leader.watch().enable(500ms, true);
+    leader.watch().configure(500ms, true);
     leader.watch().set_nodes(nodes, now);
     node.change_route({route_of("t", 7), true});
     node.follow(1, 1);

@@ -32,6 +32,7 @@ feed_request sample_request() {
 publication_batch sample_batch() {
   publication_batch x{receiver, 2, 3, 4, 5, true, 6, 7, 8};
   x.messages = {{9, feed_message("a")}, {11, feed_message("b", "payload")}};
+  x.publishers = {12, 13};
   return x;
 }
 

@@ -89,7 +89,8 @@ struct feed_network {
         seen.emplace_back(copy->message->topic());
       else if (const auto* reset = std::get_if<feed_reset>(&*item))
         seen.emplace_back(reset->is_gap ? "gap" : "start");
-      else if (node.finish_read(std::get<read_answer>(*item).id))
+      else if (!std::holds_alternative<delivery_note>(*item)
+               && node.finish_read(std::get<read_answer>(*item).id))
         seen.emplace_back("answer");
   }
   void exchange() {
