@@ -35,7 +35,6 @@ public:
   /// Whether it has failed only because a server is away or overloaded.
   bool is_undecided() const noexcept { return has_failed() && is_undecided_; }
   /// Names the server that has refused or failed, for the log.
-  const std::string& cause() const noexcept { return cause_; }
   /// The message with the servers' changes.
   const protocol::message& message() const noexcept { return *request.message; }
   std::string_view unmounted_topic() const noexcept {
