@@ -10,15 +10,18 @@
 
 namespace troupe::actors {
 
-/// Divides that time into a base, which the network and the disks need in any
-/// case, and the rest, in which the entry queues behind other work. The caller
-/// supplies the time. Not thread-safe.
+/// Divides that time into what the network and the disks need in any case, and
+/// the rest, in which the entry queues for a processor. The caller supplies the
+/// time. Not thread-safe.
 class commit_times {
 public:
   using time_point = std::chrono::steady_clock::time_point;
   using duration = time_point::duration;
   /// A base is the shortest time in the current period and the one before.
   static constexpr std::chrono::seconds period{10};
+
+  /// A shorter base is mostly the time of processors.
+  static constexpr std::chrono::milliseconds slow_base{1};
 
   /// @param sample_max  limits what one slow entry adds to `queueing`.
   commit_times(std::size_t shards, duration sample_max)
@@ -34,7 +37,14 @@ public:
     }
     its.shortest = std::min(its.shortest, took);
     its.base = std::min(its.base, took);
-    queueing_ += (std::min(took - its.base, sample_max_) - queueing_) / 16;
+    // On a slow disk, an entry also waits for the write that is under way.
+    const auto needed = is_slow(shard) ? 2 * its.base : its.base;
+    queueing_ +=
+      (std::clamp(took - needed, duration{0}, sample_max_) - queueing_) / 16;
+  }
+  /// Whether even the shard's quickest commits wait for disks or the network.
+  bool is_slow(std::uint16_t shard) const noexcept {
+    return base(shard) >= slow_base;
   }
   /// 0 before the shard's first entry.
   duration base(std::uint16_t shard) const noexcept {

@@ -16,6 +16,8 @@ constexpr std::chrono::milliseconds loaded_defer_max{100};
 constexpr std::size_t loaded_from_shards = 4;
 /// Each shard of a fleet gets few entries from one node.
 constexpr std::chrono::milliseconds fleet_defer_max{250};
+/// Entries in flight are spread evenly, so many over a shard's base.
+constexpr int entries_per_base = 4;
 
 /// Whether the command only records what has happened, and nobody waits for it.
 bool is_unawaited_report(const shard::command& command) {
@@ -120,7 +122,7 @@ bool proposal_pacer::may_propose(std::uint16_t shard, proposal_urgency urgency,
   }
   if (state.in_flight
       && waits_until(
-        shard, state.proposed_at + times_.base(shard) / (pipeline_depth - 2),
+        shard, state.proposed_at + times_.base(shard) / entries_per_base,
         now))
     return false;
   if (urgency == proposal_urgency::immediate || round_may_begin(now))
@@ -128,6 +130,19 @@ bool proposal_pacer::may_propose(std::uint16_t shard, proposal_urgency urgency,
   if (!std::exchange(state.awaits_round, true))
     next_round_.push_back(shard);
   return false;
+}
+
+bool proposal_pacer::pipelines(std::uint16_t shard) const noexcept {
+  return 2 * times_.queueing() <= times_.base(shard);
+}
+
+bool proposal_pacer::is_processor_bound(std::uint16_t shard) const noexcept {
+  return !times_.is_slow(shard) || !pipelines(shard);
+}
+
+void proposal_pacer::committed(std::uint16_t shard, time_point proposed_at,
+                               time_point now) noexcept {
+  times_.add(shard, now - proposed_at, now);
 }
 
 void proposal_pacer::proposed(std::uint16_t shard, time_point now) {

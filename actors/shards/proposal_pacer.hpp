@@ -36,7 +36,8 @@ proposal_urgency urgency_of(std::span<const shard::command> commands,
 /// - Deferrable commands join the shard's next entry, or leave after
 ///   `defer_max`. Under load and for a fleet, they wait longer.
 /// - The entries of one iteration are a round. The next round waits until those
-///   are committed, but no longer than entries have lately queued anyway.
+///   are committed, but no longer than entries have lately queued for a
+///   processor anyway.
 /// - While entries hardly queue, a shard may have several of them in flight.
 ///
 /// The caller supplies the time. Belongs to its reactor's thread.
@@ -44,8 +45,8 @@ class proposal_pacer {
 public:
   using time_point = std::chrono::steady_clock::time_point;
   static constexpr std::chrono::milliseconds defer_max{20};
-  /// A shard's entries in flight are spread evenly over its commit time.
-  static constexpr int pipeline_depth = 6;
+  /// The most entries of a shard that are in flight.
+  static constexpr int pipeline_depth = 16;
 
   /// @param batch_interval  the longest wait for a round.
   proposal_pacer(std::size_t shards, std::chrono::milliseconds batch_interval);
@@ -77,15 +78,14 @@ public:
   bool may_propose(std::uint16_t shard, proposal_urgency urgency,
                    time_point now);
   /// Whether the shard may have several entries in flight.
-  bool pipelines(std::uint16_t shard) const noexcept {
-    return 2 * times_.queueing() <= times_.base(shard);
-  }
+  bool pipelines(std::uint16_t shard) const noexcept;
+  /// Whether the shard's commits take their time in processors, so that saving
+  /// work makes them quicker, and not in disks or the network.
+  bool is_processor_bound(std::uint16_t shard) const noexcept;
   /// The shard has proposed an entry, which is in flight until `finished`.
   void proposed(std::uint16_t shard, time_point now);
   void committed(std::uint16_t shard, time_point proposed_at,
-                 time_point now) noexcept {
-    times_.add(shard, now - proposed_at, now);
-  }
+                 time_point now) noexcept;
   /// The shard has no entry in flight. May be called repeatedly.
   void finished(std::uint16_t shard) noexcept;
 

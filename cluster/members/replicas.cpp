@@ -111,7 +111,8 @@ void replicas::send_append(node_id to, std::uint16_t channel,
   // Several shards share each follower's syncs anyway.
   const auto* only = on_.dials().shards == 1 ? replica_of(0) : nullptr;
   if (only != nullptr && only->has_voter(to)) {
-    if (serves_fleet && is == raft_message_class::append)
+    if (serves_fleet && is == raft_message_class::append
+        && on_.pacer().is_processor_bound(0))
       return appends_.add({static_cast<links::node_id>(to),
                            links::lane::consensus, channel, std::move(text)},
                           on_.now());

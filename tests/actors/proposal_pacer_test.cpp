@@ -131,6 +131,25 @@ BOOST_AUTO_TEST_CASE(a_long_round_trip_makes_a_pipeline_and_no_rounds) {
   BOOST_TEST(!loaded_pacer().pipelines(0));
 }
 
+BOOST_AUTO_TEST_CASE(a_slow_disk_is_not_taken_for_busy_processors) {
+  // An entry waits for the write that is under way, and then for its own.
+  auto pacer = pacer_with(4ms, 8ms);
+  pacer.proposed(0, start);
+  pacer.end_round();
+  BOOST_TEST(pacer.may_propose(1, awaited, start));
+  BOOST_TEST(pacer.pipelines(0));
+  BOOST_TEST(pacer.may_propose(0, awaited, start + 1ms));
+  BOOST_TEST(!pacer.is_processor_bound(0));
+}
+
+BOOST_AUTO_TEST_CASE(quick_commits_and_long_queues_are_processor_bound) {
+  proposal_pacer quick{16, 2ms};
+  quick.committed(0, start - 300us, start);
+  BOOST_TEST(quick.is_processor_bound(0));
+  BOOST_TEST(pacer_with(4ms, 12ms).is_processor_bound(0));
+  BOOST_TEST(!pacer_with(4ms, 12ms).pipelines(0));
+}
+
 BOOST_AUTO_TEST_CASE(a_wildcard_subscription_reaches_all_shards_in_one_round) {
   proposal_pacer pacer{16, 2ms};
   for (std::uint16_t shard = 0; shard < 16; ++shard) {
