@@ -56,6 +56,8 @@ enum class rule : std::uint8_t {
   repairs_remember_ends, ///< a repaired replica votes by its former log's end
   recalls_need_a_cause,  ///< a group takes nothing back from working members
   witnesses_keep_order,  ///< a suspect is passed only as I13 and I14 allow
+  states_wait_for_logs,  ///< a leader writes no state that its own log lacks
+  writes_count_singly,   ///< a finished write confirms none that is in flight
 };
 
 // Only rules.cpp depends on TROUPE_PLANTED_FAULTS, so that the package shares

@@ -16,7 +16,7 @@ troupe_batch(troupe_storage state_store.cpp state_writer.cpp encryption/conversi
   encryption/directory_keys.cpp encryption/encrypted_env.cpp encryption/file_header.cpp
   encryption/key_ring.cpp encryption/stream_file.cpp encryption/torn_logs.cpp
   encryption/cipher.cpp compactor.cpp space_reclaimer.cpp log_salvage.cpp)
-troupe_hot_batch(troupe_storage log_record.cpp log_writer.cpp segments/segment_files.cpp
+troupe_hot_batch(troupe_storage log_record.cpp log_progress.cpp log_writer.cpp segments/segment_files.cpp
   segments/segment_format.cpp segments/segment_index.cpp segments/segment_log.cpp
   segments/segment_heads.cpp)
 find_path(XXHASH_INCLUDE_DIR xxhash.h REQUIRED)

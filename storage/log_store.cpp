@@ -186,17 +186,18 @@ std::optional<std::string> log_store::lost(std::uint16_t shard) const {
   return impl_->files.slot(shard, log_slot::lost);
 }
 
-void log_store::append(std::uint16_t shard, std::uint64_t index,
-                       std::string bytes) {
-  impl_->writer.push({log_task::kind::append, shard, index, std::move(bytes)});
+log_ticket log_store::append(std::uint16_t shard, std::uint64_t index,
+                             std::string bytes) {
+  return impl_->writer.push(
+    {log_task::kind::append, shard, index, std::move(bytes)});
 }
 
 void log_store::truncate(std::uint16_t shard, std::uint64_t from) {
   impl_->writer.push({log_task::kind::truncate, shard, from, {}});
 }
 
-void log_store::set_hard(std::uint16_t shard, std::string bytes) {
-  impl_->writer.push({log_task::kind::hard, shard, 0, std::move(bytes)});
+log_ticket log_store::set_hard(std::uint16_t shard, std::string bytes) {
+  return impl_->writer.push({log_task::kind::hard, shard, 0, std::move(bytes)});
 }
 
 void log_store::set_lost(std::uint16_t shard, std::string bytes) {
@@ -230,7 +231,9 @@ void log_store::finish_erasing(std::uint16_t shard) {
 
 void log_store::start(listener told) { impl_->writer.start(std::move(told)); }
 
-bool log_store::step() { return impl_->writer.step(); }
+bool log_store::step(std::size_t requests_max) {
+  return impl_->writer.step(requests_max);
+}
 
 void log_store::stop() { impl_->writer.stop(); }
 
@@ -253,6 +256,10 @@ void log_store::probe() {
 }
 
 write_times log_store::timing() const { return impl_->writer.timing(); }
+
+log_progress& log_store::progress() noexcept {
+  return impl_->writer.progress();
+}
 
 log_counters log_store::counters() const noexcept {
   return impl_->writer.counters();

@@ -3,6 +3,7 @@
 
 #include "storage/disk_usage.hpp"
 #include "storage/error.hpp"
+#include "storage/log_progress.hpp"
 #include "storage/running.hpp"
 #include "storage/write_timer.hpp"
 
@@ -133,14 +134,15 @@ public:
   /// The next entry of a shard. An empty log begins with any index but 0. The
   /// index after the last one is the only other that is right: anything else is
   /// refused as a failed write, since it would leave a log that cannot be read.
-  void append(std::uint16_t shard, std::uint64_t index, std::string bytes);
+  log_ticket append(std::uint16_t shard, std::uint64_t index,
+                    std::string bytes);
   /// Entries from `from` on give way to others: the next one to append is
   /// `from`. They may be there again after a power failure until something
   /// handed over later is told. An index that was trimmed is refused as a
   /// failed write.
   void truncate(std::uint16_t shard, std::uint64_t from);
   /// Replaces the hard state of a shard (Raft's term, vote and commit).
-  void set_hard(std::uint16_t shard, std::string bytes);
+  log_ticket set_hard(std::uint16_t shard, std::string bytes);
   /// Stores what a repaired replica remembers of its lost entries. An empty
   /// value deletes it. Not told.
   void set_lost(std::uint16_t shard, std::string bytes);
@@ -169,10 +171,10 @@ public:
   /// now in the order of the calls. It does not throw. Not from a reactor: the
   /// writer has the file table of the caller.
   void start(listener told);
-  /// Only if the store is stepped, after `start`: writes all queued entries as
-  /// one group, or trims that are due.
+  /// Only if the store is stepped, after `start`: writes the queued requests
+  /// as one group, or trims that are due.
   /// @returns false: there was nothing to do.
-  bool step();
+  bool step(std::size_t requests_max = SIZE_MAX);
   /// Writes all queued entries, tells that and ends the writer thread. Not from
   /// the listener.
   void stop();
@@ -198,6 +200,8 @@ public:
   /// Does that slowly, from the disk, and also while the store runs.
   void scrub(const scrub_pace& pace) const;
 
+  /// Includes a group before the listener is told of it.
+  log_progress& progress() noexcept;
   log_counters counters() const noexcept; ///< any thread
   write_times timing() const;             ///< any thread; of entries and probes
   disk_usage disk() const;                ///< any thread, lists the directory

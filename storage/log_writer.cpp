@@ -42,10 +42,10 @@ void log_writer::start(log_store::listener told) {
     }};
 }
 
-bool log_writer::step() {
+bool log_writer::step(std::size_t requests_max) {
   if (!running_)
     return false;
-  queue_.take_now(tasks_);
+  queue_.take_now(tasks_, requests_max);
   if (tasks_.empty() && !trims_are_due())
     return false;
   write_group();
@@ -59,6 +59,7 @@ void log_writer::stop() {
   else if (running_) // stepped: what is left is done here
     run();
   running_ = false;
+  progress_.end();
   files_.stop();
 }
 
@@ -77,6 +78,7 @@ bool log_writer::write_group() {
   for (const auto& task : tasks_)
     bytes += task.bytes.size();
   group_.clear();
+  unsynced_requests_ += tasks_.size();
   for (auto& task : tasks_)
     if (!add(task))
       return false;
@@ -100,6 +102,7 @@ bool log_writer::write_group() {
   entries_.add(group_.size());
   bytes_.add(bytes);
   largest_group_.raise_to(group_.size());
+  progress_.advance(std::exchange(unsynced_requests_, 0));
   told_(group_);
   if (options_.sync && !files_.has_segments())
     pages_.synced(bytes);
@@ -341,6 +344,7 @@ bool log_writer::write(bool sync) {
 void log_writer::fail(const std::string& what) {
   running_ = false;
   queue_.close();
+  progress_.end();
   options_.on_fatal(what);
 }
 

@@ -4,6 +4,7 @@
 #include "storage/counter.hpp"
 #include "storage/database.hpp"
 #include "storage/log_files.hpp"
+#include "storage/log_progress.hpp"
 #include "storage/wal_pages.hpp"
 #include "storage/work_queue.hpp"
 
@@ -42,9 +43,12 @@ public:
   /// next start reads. It moves to sorted files as soon as it is trimmed, so
   /// that next to nothing of it is written.
   void move_when_trimmed();
-  void push(log_task task) { queue_.push(std::move(task)); }
+  log_ticket push(log_task task) {
+    return log_ticket{queue_.push(std::move(task))};
+  }
+  log_progress& progress() noexcept { return progress_; }
   void start(log_store::listener told);
-  bool step();
+  bool step(std::size_t requests_max);
   void stop();
   log_counters counters() const noexcept;
   write_times timing() const { return timer_.read(clock::now()); }
@@ -78,11 +82,13 @@ private:
   log_files& files_;
   wal_pages pages_{db_, options_.directory};
   work_queue<log_task> queue_;
+  log_progress progress_;
   std::thread thread_;
   bool running_ = false; ///< started, not stopped, and no write has failed
   log_store::listener told_;
-  std::vector<log_task> tasks_; ///< of the group
-  std::vector<appended> group_; ///< to be told after the next write
+  std::vector<log_task> tasks_;         ///< of the group
+  std::vector<appended> group_;         ///< to be told after the next write
+  std::uint64_t unsynced_requests_ = 0; ///< taken since the last report
   shard_ranges ranges_;
   std::map<std::uint16_t, trim_request> trims_; ///< asked for, not written
   std::optional<clock::time_point> trims_due_;

@@ -24,6 +24,8 @@ class Env;
 
 namespace troupe::storage {
 
+class log_progress;
+
 struct state_store_options {
   std::filesystem::path directory; ///< created if it is missing
   /// Column families. One that is new is created; one that is there must be
@@ -47,6 +49,8 @@ struct state_store_options {
   /// Files and threads of the database; null: the system's. Outlives the store.
   rocksdb::Env* env = nullptr;
   running how{}; ///< threads and clock
+  /// If set, writes wait for the log as far as it says. Outlives the store.
+  log_progress* log = nullptr;
 };
 
 /// One change. Keys begin with the shard, big-endian (`keys.hpp`).

@@ -2,6 +2,7 @@
 
 #include "base/planted_faults.hpp"
 #include "storage/keys.hpp"
+#include "storage/log_progress.hpp"
 #include "storage/row_files.hpp"
 
 #include <rocksdb/db.h>
@@ -81,7 +82,7 @@ void state_writer::start(state_store::listener told) {
 }
 
 bool state_writer::step() {
-  if (!running_)
+  if (!running_ || is_held_by_log())
     return false;
   queue_.take_now(tasks_);
   if (tasks_.empty() && !sync_is_due())
@@ -106,7 +107,22 @@ void state_writer::run() {
   sync();
 }
 
+bool state_writer::is_held_by_log() const {
+  return options_.log != nullptr && options_.log->holds_state();
+}
+
+/// A log that has failed has reported that itself.
+bool state_writer::await_log() {
+  if (!is_held_by_log() || (!options_.how.stepped && options_.log->await_log()))
+    return true;
+  running_ = false;
+  queue_.close();
+  return false;
+}
+
 bool state_writer::carry_out() {
+  if (!tasks_.empty() && !await_log())
+    return false;
   bool awaited = false;
   for (auto& task : tasks_) {
     if ((task.erases && !erase(task.shard)) || (task.flushes && !begin_flush()))

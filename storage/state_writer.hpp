@@ -65,6 +65,8 @@ private:
   // that answers false has failed; there must be no further call then.
   void run();
   bool carry_out();
+  bool is_held_by_log() const;
+  bool await_log();
   bool sync_is_due() const;
   bool write(const state_task& task);
   /// Takes the files of `row_files`.

@@ -5,6 +5,8 @@
 
 #include <chrono>
 #include <condition_variable>
+#include <cstdint>
+#include <iterator>
 #include <mutex>
 #include <optional>
 #include <utility>
@@ -19,18 +21,22 @@ public:
   using time_point = std::chrono::steady_clock::time_point;
 
   /// Any thread. A closed queue drops the value.
-  void push(T x) {
+  /// @returns how many values it has been given, including this one.
+  std::uint64_t push(T x) {
     const bool later = base::gathered_wake_ups::takes(&wake_taker, this);
     bool wake = false;
+    std::uint64_t count = 0;
     {
       const std::lock_guard guard{mutex_};
+      count = ++pushed_;
       if (closed_)
-        return;
+        return count;
       values_.push_back(std::move(x));
       wake = !later && std::exchange(sleeping_, false);
     }
     if (wake)
       wake_up_.notify_one();
+    return count;
   }
 
   /// Any thread. Values in the queue can still be taken.
@@ -63,11 +69,16 @@ public:
     return !into.empty() || !closed_;
   }
 
-  /// The same without waiting.
-  void take_now(std::vector<T>& into) {
+  /// The same without waiting, and with at most `most` values.
+  void take_now(std::vector<T>& into, std::size_t most = SIZE_MAX) {
     into.clear();
     const std::lock_guard guard{mutex_};
     std::swap(into, values_);
+    if (into.size() <= most)
+      return;
+    const auto rest = into.begin() + static_cast<std::ptrdiff_t>(most);
+    values_.assign(std::move_iterator{rest}, std::move_iterator{into.end()});
+    into.erase(rest, into.end());
   }
 
 private:
@@ -84,6 +95,7 @@ private:
   std::mutex mutex_;
   std::condition_variable wake_up_;
   std::vector<T> values_;
+  std::uint64_t pushed_ = 0;
   bool sleeping_ = false; ///< the taker waits and was not woken yet
   bool closed_ = false;
 };

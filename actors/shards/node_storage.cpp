@@ -61,9 +61,10 @@ log_options(const storage_options& from, const environment& world,
 
 storage::state_store_options
 state_options(const storage_options& from, const environment& world,
-              rocksdb::Env* env,
+              rocksdb::Env* env, storage::log_progress& log,
               std::function<void(std::string_view)> on_fatal) {
   storage::state_store_options to;
+  to.log = &log;
   to.directory = from.directory / "state.db";
   to.families.assign(shard::row_family_names.begin(),
                      shard::row_family_names.end());
@@ -195,7 +196,7 @@ node_storage::node_storage(const storage_options& options,
     log_(log_options(options, world, shards, env_.get(),
                      [this](std::string_view what) { write_failed(what); })),
     state_(
-      state_options(options, world, env_.get(),
+      state_options(options, world, env_.get(), log_.progress(),
                     [this](std::string_view what) { write_failed(what); })),
     clock_(agreed(read_clock(state_, log_, shards, options, world), world)),
     times_(shard::time_base::going_on(world.now(), clock_)),
@@ -602,6 +603,8 @@ void node_storage::stop() {
   space_.reset();
   for (auto* x : all_readers())
     x->stop();
+  if (stepped_ && log_.progress().holds_state())
+    log_.step();
   state_.stop(); // first: what it has now leaves the log
   log_.stop();
 }

@@ -122,8 +122,7 @@ bool proposal_pacer::may_propose(std::uint16_t shard, proposal_urgency urgency,
   }
   if (state.in_flight
       && waits_until(
-        shard, state.proposed_at + times_.base(shard) / entries_per_base,
-        now))
+        shard, state.proposed_at + times_.base(shard) / entries_per_base, now))
     return false;
   if (urgency == proposal_urgency::immediate || round_may_begin(now))
     return true;

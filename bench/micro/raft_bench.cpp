@@ -79,10 +79,8 @@ struct node {
   }
   /// All that was asked for is on the disk.
   void sync() {
-    for (auto& x : logs) {
-      x->appended(0);
-      x->appended(x->last_index());
-    }
+    for (auto& x : logs)
+      x->written(storage::log_ticket::all);
     turn();
   }
 
@@ -186,12 +184,13 @@ void entry_of_one(benchmark::State& state) {
   node one{1, 1, 1};
   one.logs[0]->campaign();
   one.turn();
-  one.sync();
+  one.sync(); // its vote
+  one.sync(); // its first entry
   const auto entry = entry_of(static_cast<std::size_t>(state.range(0)));
   for ([[maybe_unused]] auto _ : state) {
-    const auto index = one.logs[0]->propose(entry);
+    one.logs[0]->propose(entry);
     one.engine.turn();
-    one.logs[0]->appended(index);
+    one.logs[0]->written(storage::log_ticket::all);
     one.engine.turn();
   }
   if (one.committed != static_cast<std::uint64_t>(state.iterations()) + 1)

@@ -1,33 +1,33 @@
 # etcd's Raft core with our adapter, as a shared object that the program loads
-# when it is a member of a cluster. Debian's packages have all of its sources;
-# the Go tool downloads nothing.
+# when it is a member of a cluster. The Go tool fetches the modules of go.mod once,
+# and checks them against go.sum.
 find_program(TROUPE_GO go)
 troupe_require(RAFT TROUPE_GO Go 1.27)
-find_path(TROUPE_GO_PATH src/go.etcd.io/etcd/raft/rawnode.go
-  PATHS /usr/share/gocode NO_DEFAULT_PATH)
-troupe_require(RAFT TROUPE_GO_PATH golang-etcd-server-dev)
 
 set(core ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/libtroupe_raft.so)
 set(header ${CMAKE_CURRENT_BINARY_DIR}/include/libtroupe_raft.h)
+# They are named, because Go would also compile the C++ files of a folder.
 set(sources blank.go bulk.go changes.go conflicts.go engine.go flat.go merge.go older.go
-  reads.go repair.go replica.go states.go succession.go tail.go)
+  reads.go repair.go replica.go states.go succession.go tail.go writes.go)
 list(TRANSFORM sources PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
 
-set(environment GO111MODULE=off GOPATH=${TROUPE_GO_PATH} GOFLAGS=-trimpath
-  GOPROXY=off GOTOOLCHAIN=local
+set(environment GO111MODULE=on GOWORK=off GOFLAGS=-trimpath GOTOOLCHAIN=local
   CGO_ENABLED=1 CC=${CMAKE_C_COMPILER})
-# Clones share the user's Go cache. Package builders have no home directory for it.
-if(NOT DEFINED ENV{GOCACHE} AND NOT IS_DIRECTORY "$ENV{HOME}")
-  list(APPEND environment GOCACHE=${CMAKE_BINARY_DIR}/go-cache)
-endif()
+# Clones share the user's Go caches. Package builders have no home directory for them.
+foreach(cache GOCACHE GOMODCACHE)
+  if(NOT DEFINED ENV{${cache}} AND NOT IS_DIRECTORY "$ENV{HOME}")
+    list(APPEND environment ${cache}=${CMAKE_BINARY_DIR}/go/${cache})
+  endif()
+endforeach()
 file(MAKE_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/include)
 add_custom_command(OUTPUT ${core} ${header}
   COMMAND ${CMAKE_COMMAND} -E env ${environment}
-    ${TROUPE_GO} build -buildmode=c-shared -gcflags=-lang=go1.27 -ldflags=-s
+    ${TROUPE_GO} build -buildmode=c-shared -modcacherw -ldflags=-s
     -o ${core} ${sources}
   COMMAND ${CMAKE_COMMAND} -E rename
     ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/libtroupe_raft.h ${header}
-  DEPENDS ${sources}
+  DEPENDS ${sources} go.mod go.sum
+  WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
   COMMENT "Building libtroupe_raft.so with Go" VERBATIM)
 add_custom_target(troupe_raft_object DEPENDS ${core} ${header})
 add_dependencies(generated_headers troupe_raft_object)

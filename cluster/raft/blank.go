@@ -1,9 +1,9 @@
 package main
 
 import (
-	"go.etcd.io/etcd/raft"
-	"go.etcd.io/etcd/raft/raftpb"
-	"go.etcd.io/etcd/raft/tracker"
+	"go.etcd.io/raft/v3"
+	"go.etcd.io/raft/v3/raftpb"
+	"go.etcd.io/raft/v3/tracker"
 )
 
 // A replica that begins with neither entries nor members is blank. It may be new,
@@ -18,17 +18,17 @@ func (r *replica) isBlank() bool {
 
 // answerBlank has the leader send a state: it confirms no entry, and no leader.
 func (r *replica) answerBlank(m *raftpb.Message, out *output) {
-	answer := raftpb.Message{
-		From: r.self, To: m.From, Term: m.Term, Context: []byte(blankMark)}
-	switch m.Type {
+	answer := &raftpb.Message{
+		From: new(r.self), To: new(m.GetFrom()), Term: new(m.GetTerm()), Context: []byte(blankMark)}
+	switch m.GetType() {
 	case raftpb.MsgApp:
-		answer.Type, answer.Index, answer.Reject = raftpb.MsgAppResp, m.Index, true
+		answer.Type, answer.Index, answer.Reject = raftpb.MsgAppResp.Enum(), new(m.GetIndex()), new(true)
 	case raftpb.MsgHeartbeat:
-		answer.Type = raftpb.MsgHeartbeatResp
+		answer.Type = raftpb.MsgHeartbeatResp.Enum()
 	default:
 		return
 	}
-	r.send(&answer, out)
+	r.send(answer, out)
 }
 
 // hasLostAll is whether a member that had something says that it is blank. Its
@@ -38,7 +38,7 @@ func (r *replica) hasLostAll(m *raftpb.Message) (lost bool) {
 		return false
 	}
 	r.node.WithProgress(func(id uint64, kind raft.ProgressType, of tracker.Progress) {
-		if id == m.From {
+		if id == m.GetFrom() {
 			lost = kind != raft.ProgressTypeLearner || of.Match != 0
 		}
 	})

@@ -1,9 +1,9 @@
 package main
 
 import (
-	"go.etcd.io/etcd/raft"
-	"go.etcd.io/etcd/raft/raftpb"
-	"go.etcd.io/etcd/raft/tracker"
+	"go.etcd.io/raft/v3"
+	"go.etcd.io/raft/v3/raftpb"
+	"go.etcd.io/raft/v3/tracker"
 )
 
 // The values of raft_message_class.
@@ -45,28 +45,28 @@ func (r *replica) tickBulk(count uint64) {
 // Appends follow a large one until the follower has confirmed all of them. One
 // that overtook it would be rejected, and both would be sent again.
 func (r *replica) classify(m *raftpb.Message) (uint64, bool) {
-	if m.Type != raftpb.MsgApp {
+	if m.GetType() != raftpb.MsgApp {
 		return classOther, true
 	}
 	large := isLargeAppend(m)
-	sent := r.bulk[m.To]
+	sent := r.bulk[m.GetTo()]
 	if sent == nil && !large {
 		return r.smallAppendClass(m), true
 	}
-	progress := r.progressOf(m.To)
-	if sent == nil || sent.term != m.Term || progress.Match >= sent.last {
-		delete(r.bulk, m.To)
+	progress := r.progressOf(m.GetTo())
+	if sent == nil || sent.term != m.GetTerm() || progress.Match >= sent.last {
+		delete(r.bulk, m.GetTo())
 		if !large {
 			return r.smallAppendClass(m), true
 		}
-		sent = &bulkAppends{term: m.Term}
-		r.bulk[m.To] = sent
+		sent = &bulkAppends{term: m.GetTerm()}
+		r.bulk[m.GetTo()] = sent
 	}
 	if large && progress.State == tracker.StateProbe &&
-		!sent.takeProbe(m.Index, uint64(r.config.ElectionTick)) {
+		!sent.takeProbe(m.GetIndex(), uint64(r.config.ElectionTick)) {
 		return 0, false
 	}
-	if last := m.Index + uint64(len(m.Entries)); last > sent.last {
+	if last := m.GetIndex() + uint64(len(m.Entries)); last > sent.last {
 		sent.last = last
 	}
 	return classBulkAppend, true
@@ -107,11 +107,11 @@ func isLargeAppend(m *raftpb.Message) bool {
 // smallAppendClass finds the appends that only tell a new commit index. One that
 // repeats it asks the follower for the end of its log.
 func (r *replica) smallAppendClass(m *raftpb.Message) uint64 {
-	before := r.noticed[m.To]
-	if len(m.Entries) > 0 || m.Commit <= before {
+	before := r.noticed[m.GetTo()]
+	if len(m.Entries) > 0 || m.GetCommit() <= before {
 		return classAppend
 	}
-	r.noticed[m.To] = m.Commit
+	r.noticed[m.GetTo()] = m.GetCommit()
 	if before < r.lastChange { // A removed member gets no further heartbeat.
 		return classAppend
 	}

@@ -3,8 +3,8 @@ package main
 import (
 	"hash/crc32"
 
-	"go.etcd.io/etcd/raft"
-	"go.etcd.io/etcd/raft/raftpb"
+	"go.etcd.io/raft/v3"
+	"go.etcd.io/raft/v3/raftpb"
 )
 
 // Raft assumes that no member forgets what it has confirmed. One that starts on
@@ -36,24 +36,24 @@ func (r *replica) committed() uint64 {
 // committed by its sender, that may only be a deposed leader.
 func (r *replica) agreesWith(m *raftpb.Message) bool {
 	index := r.firstDifference(m)
-	if index != 0 && index <= m.Commit {
-		panic(conflict{r.slot, m.From, index})
+	if index != 0 && index <= m.GetCommit() {
+		panic(conflict{r.slot, m.GetFrom(), index})
 	}
-	return index == 0 || m.Term < r.log.hard.Term // The core refuses an old term.
+	return index == 0 || m.GetTerm() < r.log.hard.Term // The core refuses an old term.
 }
 
 // firstDifference is an index at which the sender has another entry than this
 // replica has committed, or another one of the same term; 0: none is known.
 func (r *replica) firstDifference(m *raftpb.Message) uint64 {
-	if m.LogTerm != 0 && r.contradicts(place{m.Index, m.LogTerm}) {
-		return m.Index
+	if m.GetLogTerm() != 0 && r.contradicts(place{m.GetIndex(), m.GetLogTerm()}) {
+		return m.GetIndex()
 	}
-	for i := 0; i < len(m.Entries) && m.Entries[i].Index <= r.log.last(); i++ {
-		e := &m.Entries[i]
-		at := place{e.Index, e.Term}
+	for i := 0; i < len(m.Entries) && m.Entries[i].GetIndex() <= r.log.last(); i++ {
+		e := m.Entries[i]
+		at := place{e.GetIndex(), e.GetTerm()}
 		sum, known := r.log.checksums[at]
 		if r.contradicts(at) || known && sum != crc32.ChecksumIEEE(e.Data) {
-			return e.Index
+			return e.GetIndex()
 		}
 	}
 	return 0
@@ -69,8 +69,8 @@ func (r *replica) contradicts(theirs place) bool {
 // noteChecksum remembers the entry that follows the empty first one of its term.
 // A member that has forgotten its vote lets both histories use the same term.
 func (t *tail) noteChecksum(e *raftpb.Entry) {
-	if e.Index >= t.start.index+2 && t.term(e.Index-2) != e.Term && t.term(e.Index-1) == e.Term {
-		t.checksums[place{e.Index, e.Term}] = crc32.ChecksumIEEE(e.Data)
+	if e.GetIndex() >= t.start.index+2 && t.term(e.GetIndex()-2) != e.GetTerm() && t.term(e.GetIndex()-1) == e.GetTerm() {
+		t.checksums[place{e.GetIndex(), e.GetTerm()}] = crc32.ChecksumIEEE(e.Data)
 	}
 }
 
@@ -79,11 +79,11 @@ func (t *tail) noteChecksum(e *raftpb.Entry) {
 // that leader before its entries are compared, and this replica could then lead
 // a majority that has another history. The answer confirms no read.
 func (r *replica) asksForEntries(m *raftpb.Message, out *output) bool {
-	if r.lastLeader != raft.None || m.Term >= r.log.term(r.committed()) {
+	if r.lastLeader != raft.None || m.GetTerm() >= r.log.term(r.committed()) {
 		return false
 	}
-	r.send(&raftpb.Message{
-		Type: raftpb.MsgHeartbeatResp, From: r.self, To: m.From, Term: m.Term}, out)
+	r.send(&raftpb.Message{Type: raftpb.MsgHeartbeatResp.Enum(),
+		From: new(r.self), To: new(m.GetFrom()), Term: new(m.GetTerm())}, out)
 	return true
 }
 
@@ -97,6 +97,6 @@ func (r *replica) hintCommit(first uint64, out *output) {
 	if r.hints < hintsPerTick && hard.Commit > r.hinted {
 		r.hints++
 		r.hinted = hard.Commit
-		out.put(outHard, r.slot, nil, hard.Term, hard.Vote, hard.Commit)
+		r.storeHard(hard, out)
 	}
 }

@@ -10,14 +10,14 @@ package main
 import "C"
 
 import (
+	cryptorand "crypto/rand"
 	"fmt"
-	"math/rand"
+	"math/rand/v2"
 	"runtime/cgo"
 	"runtime/debug"
-	"sync"
 	"unsafe"
 
-	"go.etcd.io/etcd/raft"
+	"go.etcd.io/raft/v3"
 )
 
 // engine holds the replicas of one node that live on one thread.
@@ -71,7 +71,7 @@ func troupe_raft_turn(handle C.uintptr_t, in *C.uint8_t, inSize C.size_t, outSiz
 // turn ends with a failed record and nothing else if the core panics: it found
 // one of its rules broken, and the engine must not be used again.
 func (e *engine) turn(in []byte) {
-	e.out.size = 0
+	e.out.reset()
 	defer func() {
 		if what := recover(); what != nil {
 			e.out.size = 0
@@ -129,7 +129,7 @@ func (e *engine) carryOut(c command) {
 	case inPropose:
 		r.propose(c.body, &e.out)
 	case inSynced:
-		r.synced(&e.out)
+		r.synced(c.body, &e.out)
 	case inCampaign:
 		if r.mayCampaign() {
 			r.node.Campaign() // answers false where there is nothing to win
@@ -166,26 +166,15 @@ func (e *engine) touch(r *replica) {
 	}
 }
 
-// lockedRand is what the variable below points to in the core.
-type lockedRand struct {
-	mu   sync.Mutex
-	rand *rand.Rand
-}
-
-// coreRand is what the core draws election timeouts from, seeded with the time
-// of day. It is not exported, and a simulation has to be repeatable.
-//
-//go:linkname coreRand go.etcd.io/etcd/raft.globalRand
-var coreRand unsafe.Pointer
-
-// troupe_raft_seed makes election timeouts of the process repeatable.
+// troupe_raft_seed makes election timeouts of the process repeatable. The core
+// draws them, under a lock, from crypto/rand, which nothing else here uses. No
+// engine may be in a turn meanwhile.
 //
 //export troupe_raft_seed
 func troupe_raft_seed(seed C.uint64_t) {
-	of := (*lockedRand)(coreRand)
-	of.mu.Lock()
-	of.rand = rand.New(rand.NewSource(int64(seed)))
-	of.mu.Unlock()
+	var key [32]byte
+	order.PutUint64(key[:], uint64(seed))
+	cryptorand.Reader = rand.NewChaCha8(key)
 }
 
 // silent takes the core's diary, of which nobody needs a line; it panics where

@@ -5,7 +5,10 @@ import "C"
 
 import (
 	"encoding/binary"
+	"runtime"
 	"unsafe"
+
+	"go.etcd.io/raft/v3/raftpb"
 )
 
 // A record on the way in or out: kind (1 byte), slot (4), size of the body (4),
@@ -19,7 +22,7 @@ const (
 	inTick       = 3 // for all replicas; count
 	inStep       = 4 // message
 	inPropose    = 5 // number, term, index, entry
-	inSynced     = 6 // all that was handed over with outHard and outAppend
+	inSynced     = 6 // how many further records of outHard and outAppend are on the disk
 	inCampaign   = 7
 	inTransfer   = 8  // node
 	inTrim       = 9  // up to this index, and the followers to ignore
@@ -38,9 +41,9 @@ const (
 const (
 	outStatus    = 1  // role, leader, term
 	outHard      = 2  // term, vote, commit: for the disk
-	outAppend    = 3  // index, term, type, entry: for the disk; what is there from index on goes
+	outAppend    = 3  // see putEntry: for the disk; what is there from index on goes
 	outSend      = 4  // node, class, message
-	outCommitted = 5  // index, term, type, entry
+	outCommitted = 5  // see putEntry
 	outRefused   = 6  // number
 	outFailed    = 7  // text
 	outTrimmed   = 8  // up to this index
@@ -49,6 +52,7 @@ const (
 	outRead      = 12 // index, number
 	outBlank     = 13 // node
 	outConflict  = 14 // leader, index
+	outAhead     = 15 // the committed entries that follow are not on this disk yet
 	outInstalled = 11 // 1 if the log goes on, 0 if it begins anew
 )
 
@@ -89,11 +93,30 @@ func (b *body) copy(size uint64) []byte {
 	return x
 }
 
+// entry reads a term, a type, a size and data.
+func (b *body) entry(index uint64) *raftpb.Entry {
+	term, kind, size := b.uint64(), raftpb.EntryType(b.uint64()), b.uint64()
+	return &raftpb.Entry{Index: &index, Term: &term, Type: &kind, Data: b.copy(size)}
+}
+
+// keptOutputBytes is the most memory for output that outlasts the next turn.
+const keptOutputBytes = 16 << 20
+
 // output is memory of C, so that C may keep looking at it after the call.
 type output struct {
 	memory   unsafe.Pointer
 	size     int
 	capacity int
+	lent     runtime.Pinner // the data of entries that the records point to
+}
+
+// reset ends the use of the last turn's records.
+func (o *output) reset() {
+	o.lent.Unpin()
+	o.size = 0
+	if o.capacity > keptOutputBytes {
+		o.free()
+	}
 }
 
 // begin adds a record and returns its body, to be written at once.
@@ -122,4 +145,20 @@ func (o *output) put(kind byte, slot uint32, tail []byte, numbers ...uint64) {
 	copy(to[8*len(numbers):], tail)
 }
 
-func (o *output) free() { C.free(o.memory) }
+// putEntry adds an entry's index, term and type, and the address and size of its
+// data, which stays where it is until the next turn.
+func (o *output) putEntry(kind byte, slot uint32, e *raftpb.Entry) {
+	var address uintptr
+	if len(e.Data) > 0 {
+		o.lent.Pin(&e.Data[0])
+		address = uintptr(unsafe.Pointer(&e.Data[0]))
+	}
+	o.put(kind, slot, nil,
+		e.GetIndex(), e.GetTerm(), uint64(e.GetType()), uint64(address), uint64(len(e.Data)))
+}
+
+func (o *output) free() {
+	o.lent.Unpin()
+	C.free(o.memory)
+	o.memory, o.capacity = nil, 0
+}

@@ -165,7 +165,6 @@ private:
     put(options_.heartbeat_ticks);
     put(options_.kept_bytes);
     put(options_.kept_entries);
-    put(options_.ignores_changes ? 1 : 0);
     put(start_.index);
     put(start_.term);
     put_nodes(made, members.voters);

@@ -1,6 +1,6 @@
 package main
 
-import "go.etcd.io/etcd/raft/raftpb"
+import "go.etcd.io/raft/v3/raftpb"
 
 // mostMerged is how many bytes of entries a merged message has. Larger ones would
 // take the other lane of a link, and be overtaken.
@@ -8,10 +8,10 @@ const mostMerged = 60 << 10
 
 // merged says the same in fewer messages, in the memory of these. The core makes
 // one for each proposal, commit and tick, however many of them a turn has.
-func merged(all []raftpb.Message) []raftpb.Message {
+func merged(all []*raftpb.Message) []*raftpb.Message {
 	kept := 0
 	for i := range all {
-		if last := lastTo(all[:kept], all[i].To); last != nil && absorbs(last, &all[i]) {
+		if last := lastTo(all[:kept], all[i].GetTo()); last != nil && absorbs(last, all[i]) {
 			continue
 		}
 		if kept != i {
@@ -22,10 +22,10 @@ func merged(all []raftpb.Message) []raftpb.Message {
 	return all[:kept]
 }
 
-func lastTo(all []raftpb.Message, node uint64) *raftpb.Message {
+func lastTo(all []*raftpb.Message, node uint64) *raftpb.Message {
 	for i := len(all) - 1; i >= 0; i-- {
-		if all[i].To == node {
-			return &all[i]
+		if all[i].GetTo() == node {
+			return all[i]
 		}
 	}
 	return nil
@@ -33,25 +33,25 @@ func lastTo(all []raftpb.Message, node uint64) *raftpb.Message {
 
 // absorbs has m say what the next message to its node says, too, if it can.
 func absorbs(m, next *raftpb.Message) bool {
-	if m.Type != next.Type || m.Term != next.Term || m.Reject || next.Reject ||
+	if m.GetType() != next.GetType() || m.GetTerm() != next.GetTerm() || m.GetReject() || next.GetReject() ||
 		len(m.Context) != 0 || len(next.Context) != 0 {
 		return false
 	}
-	switch m.Type {
+	switch m.GetType() {
 	case raftpb.MsgHeartbeat:
-		m.Commit = next.Commit
+		m.Commit = new(next.GetCommit())
 		return true
 	case raftpb.MsgAppResp:
-		if next.Index > m.Index {
-			m.Index = next.Index
+		if next.GetIndex() > m.GetIndex() {
+			m.Index = new(next.GetIndex())
 		}
 		return true
 	case raftpb.MsgApp:
 		n := len(m.Entries)
-		if next.Index != m.Index+uint64(n) || costOf(m.Entries)+costOf(next.Entries) > mostMerged {
+		if next.GetIndex() != m.GetIndex()+uint64(n) || costOf(m.Entries)+costOf(next.Entries) > mostMerged {
 			return false
 		}
-		m.Commit = next.Commit
+		m.Commit = new(next.GetCommit())
 		if n == 0 {
 			m.Entries = next.Entries
 		} else { // into a copy: their array is the log's
@@ -62,9 +62,9 @@ func absorbs(m, next *raftpb.Message) bool {
 	return false
 }
 
-func costOf(all []raftpb.Entry) (sum uint64) {
+func costOf(all []*raftpb.Entry) (sum uint64) {
 	for i := range all {
-		sum += cost(&all[i])
+		sum += cost(all[i])
 	}
 	return sum
 }

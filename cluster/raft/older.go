@@ -3,8 +3,8 @@ package main
 import (
 	"fmt"
 
-	"go.etcd.io/etcd/raft"
-	"go.etcd.io/etcd/raft/raftpb"
+	"go.etcd.io/raft/v3"
+	"go.etcd.io/raft/v3/raftpb"
 )
 
 // maxParts is for how many followers, each at another place, entries are kept.
@@ -24,15 +24,15 @@ type older struct {
 type wish struct{ from, to uint64 }
 
 type part struct {
-	entries []raftpb.Entry
+	entries []*raftpb.Entry
 	size    uint64
 	idle    uint64 // ticks since it was used
 }
 
 // find answers with entries from an index on, or notes that they are wanted.
-func (o *older) find(from, to, maxSize uint64) ([]raftpb.Entry, error) {
+func (o *older) find(from, to, maxSize uint64) ([]*raftpb.Entry, error) {
 	for i, p := range o.parts {
-		at := from - p.entries[0].Index // of one before these it is huge
+		at := from - p.entries[0].GetIndex() // of one before these it is huge
 		if at >= uint64(len(p.entries)) {
 			continue
 		}
@@ -54,14 +54,14 @@ func (o *older) find(from, to, maxSize uint64) ([]raftpb.Entry, error) {
 
 // add takes what was read from an index on; nothing if that failed, or the
 // entries are trimmed by now.
-func (o *older) add(from uint64, entries []raftpb.Entry) {
+func (o *older) add(from uint64, entries []*raftpb.Entry) {
 	delete(o.asked, from)
 	if len(entries) == 0 {
 		return
 	}
 	p := &part{entries: entries}
 	for i := range entries {
-		p.size += cost(&entries[i])
+		p.size += cost(entries[i])
 	}
 	o.parts = append(o.parts, p)
 	if len(o.parts) > maxParts {
@@ -93,15 +93,16 @@ func (o *older) size() (sum uint64) {
 func (r *replica) fetched(in body) {
 	from := in.uint64()
 	entries := readEntries(from, in)
-	for i := range entries {
-		if e := &entries[i]; e.Index > r.log.start.index && e.Term != r.log.term(e.Index) {
+	for _, e := range entries {
+		if e.GetIndex() > r.log.start.index && e.GetTerm() != r.log.term(e.GetIndex()) {
 			panic(fmt.Sprintf("entry %d on the disk is of term %d, it was of term %d",
-				e.Index, e.Term, r.log.term(e.Index)))
+				e.GetIndex(), e.GetTerm(), r.log.term(e.GetIndex())))
 		}
 	}
 	r.log.older.add(from, entries)
 	if r.node.BasicStatus().RaftState == raft.StateLeader {
-		r.node.ApplyConfChange(raftpb.ConfChange{Type: raftpb.ConfChangeUpdateNode, NodeID: r.self})
+		r.node.ApplyConfChange(&raftpb.ConfChange{
+			Type: raftpb.ConfChangeUpdateNode.Enum(), NodeId: new(r.self)})
 	}
 }
 

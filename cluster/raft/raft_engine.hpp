@@ -131,6 +131,7 @@ private:
     read,
     blank,
     conflict,
+    ahead,
   };
 
   std::uint32_t add(raft_log& log);

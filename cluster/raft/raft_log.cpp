@@ -8,6 +8,7 @@
 #include "storage/log_store.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <cassert>
 #include <random>
 #include <utility>
@@ -18,6 +19,15 @@ namespace {
 
 std::span<const std::uint8_t> bytes_of(const std::string& x) {
   return {reinterpret_cast<const std::uint8_t*>(x.data()), x.size()};
+}
+
+/// Reads an entry whose bytes stay in the core's memory until its next turn.
+shard::raft_entry lent_entry(std::span<const std::uint8_t> in) {
+  const auto next = [&] { return shard::take_number<std::uint64_t>(in); };
+  const auto term = next();
+  const auto type = static_cast<shard::entry_type>(next());
+  const auto* data = std::bit_cast<const std::uint8_t*>(next());
+  return {term, type, {data, next()}};
 }
 
 /// A number to count from that nobody else is likely to come to.
@@ -108,11 +118,18 @@ void raft_log::change(const shard::member_change& x) {
 
 std::size_t raft_log::take_size() noexcept { return std::exchange(size_, 0); }
 
-void raft_log::appended(shard::log_index index) {
-  if (awaited_ != index)
-    return;
-  awaited_.reset();
-  engine_.put(raft_engine::input::synced, slot_, {});
+void raft_log::appended(shard::log_index) {
+  written(store_.progress().written());
+}
+
+void raft_log::written(storage::log_ticket up_to) {
+  if (!shard::holds(shard::rule::writes_count_singly))
+    up_to = storage::log_ticket::all;
+  std::uint64_t count = 0;
+  for (; !unwritten_.empty() && unwritten_.front() <= up_to; ++count)
+    unwritten_.pop_front();
+  if (count != 0)
+    engine_.put(raft_engine::input::synced, slot_, {count});
 }
 
 void raft_log::step(std::span<const std::uint8_t> message) {
@@ -205,15 +222,16 @@ void raft_log::carry_out(raft_engine::output kind,
     x.term = next();
     x.vote = next();
     x.commit = next();
-    store_.set_hard(options_.shard, shard::encode_hard_state(x));
-    awaited_ = 0;
-    return;
+    return unwritten_.push_back(
+      store_.set_hard(options_.shard, shard::encode_hard_state(x)));
   }
+  case raft_engine::output::ahead:
+    if (!unwritten_.empty() && shard::holds(shard::rule::states_wait_for_logs))
+      store_.progress().hold_state_for(unwritten_.back());
+    return;
   case raft_engine::output::append: {
     const auto index = next();
-    const auto term = next();
-    const auto type = static_cast<shard::entry_type>(next());
-    return store_entry(index, {term, type, in});
+    return store_entry(index, lent_entry(in));
   }
   case raft_engine::output::send: {
     const auto to = static_cast<shard::node_id>(next());
@@ -224,9 +242,7 @@ void raft_log::carry_out(raft_engine::output kind,
   }
   case raft_engine::output::committed: {
     const auto index = next();
-    const auto term = next();
-    const auto type = static_cast<shard::entry_type>(next());
-    return commit(index, {term, type, in});
+    return commit(index, lent_entry(in));
   }
   case raft_engine::output::refused:
     return refuse(next());
@@ -286,9 +302,8 @@ void raft_log::store_entry(shard::log_index index, const shard::raft_entry& x) {
     store_.truncate(options_.shard, index);
   auto bytes = shard::encode_raft_entry(x);
   size_ += bytes.size();
-  store_.append(options_.shard, index, std::move(bytes));
+  unwritten_.push_back(store_.append(options_.shard, index, std::move(bytes)));
   last_ = index;
-  awaited_ = index;
   end_repair_at(x.term, index);
 }
 

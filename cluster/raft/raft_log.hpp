@@ -7,6 +7,7 @@
 #include "cluster/raft/read_requests.hpp"
 #include "shard/log/replicated_log.hpp"
 #include "shard/time_base.hpp"
+#include "storage/log_progress.hpp"
 
 #include <cstdint>
 #include <deque>
@@ -58,9 +59,6 @@ struct raft_options {
   /// What stays in memory of the entries that are applied.
   std::size_t kept_bytes = std::size_t{8} << 20;
   std::size_t kept_entries = 10'000;
-  /// Only to see what it would lead to: stands for election at once although a
-  /// change of members is not applied.
-  bool ignores_changes = false;
   /// The store has nothing of the shard and is not read, so the replica may be
   /// opened on a reactor. `start` and `applied` are empty, or those of a
   /// shard that a split has made.
@@ -107,9 +105,10 @@ struct raft_callbacks {
 
 /// One replica of a shard's log (Ongaro and Ousterhout: In Search of an
 /// Understandable Consensus Algorithm; the core is etcd's). Entries and hard
-/// state lie in the node's log store. Votes, replies to the leader and
-/// committed entries leave when the store has told that they are on the disk;
-/// only a leader's entries go out to the others before that.
+/// state lie in the node's log store. Several writes may be in flight, and
+/// each vote or reply to an append waits for the write that it relies on. A
+/// leader may report an entry that a quorum of others has stored before its own
+/// disk has it; it then holds the state back in the store's `log_progress`.
 class raft_log final : public shard::replicated_log {
 public:
   /// Reads the shard's log, so not on a reactor. Committed entries that are not
@@ -134,7 +133,11 @@ public:
                            std::span<const std::uint8_t> bytes);
   std::size_t outstanding() const noexcept override { return waiting_.size(); }
   std::size_t take_size() noexcept override;
-  void appended(shard::log_index index) override;
+  /// Asks the store how far it is. An index cannot tell that, because an entry
+  /// may be replaced while it is being written.
+  void appended(shard::log_index) override;
+  /// The store's requests up to this one are on the disk.
+  void written(storage::log_ticket up_to);
 
   /// A message that another replica of the shard sent. An unreadable one is
   /// dropped.
@@ -269,8 +272,8 @@ private:
   /// The term and index at which its log ended before it was damaged, until it
   /// has got as far again.
   std::optional<std::pair<std::uint64_t, shard::log_index>> lost_end_;
-  /// The store has to tell it before the core goes on; 0: the hard state.
-  std::optional<shard::log_index> awaited_;
+  /// The entries and hard states that the core awaits, in its order.
+  std::deque<storage::log_ticket> unwritten_;
 
   std::deque<proposal> waiting_; ///< in their order in the log
   std::uint64_t proposed_ = 0;   ///< counts proposals

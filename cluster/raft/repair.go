@@ -1,8 +1,8 @@
 package main
 
 import (
-	"go.etcd.io/etcd/raft"
-	"go.etcd.io/etcd/raft/raftpb"
+	"go.etcd.io/raft/v3"
+	"go.etcd.io/raft/v3/raftpb"
 )
 
 // A replica that has lost entries to a damaged disk still knows where its log
@@ -23,16 +23,18 @@ type loss struct {
 }
 
 type spareEntry struct {
-	raftpb.Entry
+	*raftpb.Entry
 	previousTerm uint64
 }
 
-func placeOf(e *raftpb.Entry) place { return place{e.Index, e.Term} }
+func placeOf(e *raftpb.Entry) place { return place{e.GetIndex(), e.GetTerm()} }
 
 // before is whether a log that ends here is less up to date than the other.
 func (p place) before(other place) bool {
 	return p.term < other.term || p.term == other.term && p.index < other.index
 }
+
+func (t *tail) has(at place) bool { return at.index <= t.last() && t.term(at.index) == at.term }
 
 func (t *tail) end() place { return place{t.last(), t.term(t.last())} }
 
@@ -42,10 +44,7 @@ func readLoss(in body) *loss {
 	lost := &loss{end: place{in.uint64(), in.uint64()}, commit: in.uint64()}
 	for len(in) > 0 {
 		index, previousTerm := in.uint64(), in.uint64()
-		term, kind, size := in.uint64(), in.uint64(), in.uint64()
-		lost.spare = append(lost.spare, spareEntry{raftpb.Entry{
-			Index: index, Term: term, Type: raftpb.EntryType(kind), Data: in.copy(size)},
-			previousTerm})
+		lost.spare = append(lost.spare, spareEntry{in.entry(index), previousTerm})
 	}
 	return lost
 }
@@ -66,38 +65,38 @@ func (r *replica) mayCampaign() bool {
 
 // stepElection takes the requests for votes, and their answers.
 func (r *replica) stepElection(m *raftpb.Message, out *output) {
-	asks := m.Type == raftpb.MsgVote || m.Type == raftpb.MsgPreVote
+	asks := m.GetType() == raftpb.MsgVote || m.GetType() == raftpb.MsgPreVote
 	switch {
 	case !asks && len(m.Entries) > 0:
 		r.borrow(m, out)
-	case !asks && !m.Reject && r.lacksEntries():
-	case asks && r.lacksEntries() && (place{m.Index, m.LogTerm}).before(r.lost.end):
+	case !asks && !m.GetReject() && r.lacksEntries():
+	case asks && r.lacksEntries() && (place{m.GetIndex(), m.GetLogTerm()}).before(r.lost.end):
 		r.lend(m, out)
 	default:
-		r.node.Step(*m)
+		r.node.Step(m)
 	}
 }
 
 // lend refuses a vote with the entries that continue the candidate's log.
 func (r *replica) lend(m *raftpb.Message, out *output) {
-	answer := raftpb.Message{Type: raftpb.MsgPreVoteResp, From: r.self, To: m.From,
-		Term: r.log.hard.Term, Reject: true, Commit: r.lost.commit}
-	theirs, size := place{m.Index, m.LogTerm}, 0
+	answer := &raftpb.Message{Type: raftpb.MsgPreVoteResp.Enum(), From: new(r.self), To: new(m.GetFrom()),
+		Term: new(r.log.hard.Term), Reject: new(true), Commit: new(r.lost.commit)}
+	theirs, size := place{m.GetIndex(), m.GetLogTerm()}, 0
 	for i := range r.lost.spare {
 		e := &r.lost.spare[i]
-		if !theirs.before(placeOf(&e.Entry)) {
+		if !theirs.before(placeOf(e.Entry)) {
 			continue
 		}
-		if len(answer.Entries) == 0 && e.Index <= m.Index+1 {
-			answer.Index, answer.LogTerm = e.Index-1, e.previousTerm
-		} else if e.Index != answer.Index+uint64(len(answer.Entries))+1 || size > lentBytesMax {
+		if len(answer.Entries) == 0 && e.GetIndex() <= m.GetIndex()+1 {
+			answer.Index, answer.LogTerm = new(e.GetIndex()-1), new(e.previousTerm)
+		} else if e.GetIndex() != answer.GetIndex()+uint64(len(answer.Entries))+1 || size > lentBytesMax {
 			break
 		}
 		answer.Entries = append(answer.Entries, e.Entry)
 		size += len(e.Data)
 	}
 	if len(answer.Entries) > 0 {
-		r.send(&answer, out)
+		r.send(answer, out)
 	}
 }
 
@@ -106,15 +105,15 @@ func (r *replica) lend(m *raftpb.Message, out *output) {
 func (r *replica) borrow(m *raftpb.Message, out *output) {
 	r.report(out)
 	now, entries := r.node.BasicStatus(), m.Entries
-	end := placeOf(&entries[len(entries)-1])
-	if r.held != nil || now.RaftState != raft.StatePreCandidate || !r.log.end().before(end) ||
-		m.Index < r.log.start.index || m.Index > r.log.last() || r.log.term(m.Index) != m.LogTerm {
+	end := placeOf(entries[len(entries)-1])
+	if !r.disk.isIdle() || now.RaftState != raft.StatePreCandidate || !r.log.end().before(end) ||
+		m.GetIndex() < r.log.start.index || m.GetIndex() > r.log.last() || r.log.term(m.GetIndex()) != m.GetLogTerm() {
 		return
 	}
-	for entries[0].Index <= r.log.last() && r.log.term(entries[0].Index) == entries[0].Term {
+	for r.log.has(placeOf(entries[0])) {
 		entries = entries[1:]
 	}
-	first, hard := entries[0].Index, now.HardState
+	first, hard := entries[0].GetIndex(), hardStateOf(now)
 	if first <= hard.Commit {
 		return
 	}
@@ -126,8 +125,8 @@ func (r *replica) borrow(m *raftpb.Message, out *output) {
 		hard.Term, hard.Vote = end.term, raft.None
 	}
 	stored := hard.Commit
-	if hard.Commit < m.Commit {
-		hard.Commit = m.Commit
+	if hard.Commit < m.GetCommit() {
+		hard.Commit = m.GetCommit()
 	}
 	if hard.Commit > end.index {
 		hard.Commit = end.index
@@ -136,12 +135,13 @@ func (r *replica) borrow(m *raftpb.Message, out *output) {
 		stored = hard.Commit
 	}
 	r.log.hard = hard
-	out.put(outHard, r.slot, nil, hard.Term, hard.Vote, stored)
+	r.storeHard(hardState{hard.Term, hard.Vote, stored}, out)
 	r.noteChanges(entries)
-	r.appendToLog(entries, out)
-	r.config.Applied, r.held = r.applied, &raft.Ready{}
+	r.storeEntries(entries, out)
+	r.endWrite(write{halts: true})
+	r.config.Applied = r.applied
 	r.restart()
-	r.sayStatus(out)
+	r.sayStatus(r.node.BasicStatus(), out)
 }
 
 // stepReply takes a follower's reply. A leader whose term ends only so that it
@@ -149,9 +149,8 @@ func (r *replica) borrow(m *raftpb.Message, out *output) {
 func (r *replica) stepReply(m *raftpb.Message, out *output) {
 	mayEndTerm := string(m.Context) == repairMark &&
 		r.node.BasicStatus().RaftState == raft.StateLeader
-	r.node.Step(*m)
+	r.node.Step(m)
 	if mayEndTerm && r.node.BasicStatus().RaftState == raft.StateFollower {
-		r.standNow(raftpb.Message{
-			Type: raftpb.MsgTimeoutNow, From: m.From, To: r.self, Term: m.Term}, out)
+		r.standNow(m.GetFrom(), m.GetTerm(), out)
 	}
 }

@@ -1,9 +1,11 @@
 package main
 
 import (
-	"go.etcd.io/etcd/raft"
-	"go.etcd.io/etcd/raft/raftpb"
-	"go.etcd.io/etcd/raft/tracker"
+	"slices"
+
+	"go.etcd.io/raft/v3"
+	"go.etcd.io/raft/v3/raftpb"
+	"go.etcd.io/raft/v3/tracker"
 )
 
 // patience is how long the log is not trimmed for a follower that has got a state
@@ -22,8 +24,8 @@ type transfer struct {
 // which would carry it through here.
 func (r *replica) sendState(m *raftpb.Message, out *output) {
 	at := m.Snapshot.Metadata
-	r.transfers[m.To] = &transfer{index: at.Index}
-	out.put(outState, r.slot, nil, m.To, at.Index, at.Term)
+	r.transfers[m.GetTo()] = &transfer{index: at.GetIndex()}
+	out.put(outState, r.slot, nil, m.GetTo(), at.GetIndex(), at.GetTerm())
 }
 
 // stateSent reads a node and the index of the state that it has installed; 0: it
@@ -42,8 +44,8 @@ func (r *replica) stateSent(in body) {
 	}
 	*t = transfer{index, true, patience * r.most}
 	// What the follower would answer itself to the next message.
-	r.node.Step(raftpb.Message{
-		Type: raftpb.MsgAppResp, From: to, To: r.self, Term: now.Term, Index: index})
+	r.node.Step(&raftpb.Message{Type: raftpb.MsgAppResp.Enum(),
+		From: &to, To: new(r.self), Term: new(now.GetTerm()), Index: &index})
 }
 
 // keepFor is up to where the log may be trimmed for the sake of followers: those
@@ -57,7 +59,7 @@ func (r *replica) keepFor(upTo uint64, ignored []uint64) uint64 {
 	match := map[uint64]uint64{}
 	r.node.WithProgress(func(id uint64, _ raft.ProgressType, of tracker.Progress) {
 		match[id] = of.Match
-		if of.Match+1 >= r.log.first && of.Match < upTo && !contains(ignored, id) {
+		if of.Match+1 >= r.log.first && of.Match < upTo && !slices.Contains(ignored, id) {
 			upTo = of.Match
 		}
 	})
@@ -68,20 +70,11 @@ func (r *replica) keepFor(upTo uint64, ignored []uint64) uint64 {
 		}
 		if !member || t.sent && (t.left == 0 || t.index+1 >= r.log.first) {
 			delete(r.transfers, id)
-		} else if t.index < upTo && !contains(ignored, id) {
+		} else if t.index < upTo && !slices.Contains(ignored, id) {
 			upTo = t.index
 		}
 	}
 	return upTo
-}
-
-func contains(ids []uint64, id uint64) bool {
-	for _, other := range ids {
-		if other == id {
-			return true
-		}
-	}
-	return false
 }
 
 func (r *replica) tickTransfers(count uint64) {
@@ -97,16 +90,16 @@ func (r *replica) tickTransfers(count uint64) {
 // install reads the start that the log has from now on, since the state stands
 // for all before it. Not while something is on its way to the disk.
 func (r *replica) install(in body, out *output) {
-	if r.held != nil {
+	if !r.disk.isIdle() {
 		r.arrived = append(body(nil), in...)
 		return
 	}
 	r.arrived, r.log.needed = nil, 0
 	start := place{in.uint64(), in.uint64()}
-	r.log.members = raftpb.ConfState{Voters: in.uint64s(), Learners: in.uint64s()}
+	r.log.members = &raftpb.ConfState{Voters: in.uint64s(), Learners: in.uint64s()}
 	// What is in the log behind the same entry may have been confirmed to a
 	// leader, so it has to stay.
-	goesOn := start.index <= r.log.last() && r.log.term(start.index) == start.term
+	goesOn := r.log.has(start)
 	if goesOn {
 		r.log.trim(start.index)
 	} else {
@@ -114,13 +107,14 @@ func (r *replica) install(in body, out *output) {
 	}
 	hard := &r.log.hard
 	if hard.Term < start.term {
-		*hard = raftpb.HardState{Term: start.term}
+		*hard = hardState{Term: start.term}
 	}
 	if hard.Commit < start.index || hard.Commit > r.log.last() {
 		hard.Commit = start.index
 	}
 	// What the core had not told yet is lost, as in a crash.
 	r.config.Applied, r.applied = start.index, start.index
+	r.disk.stored, r.proposed = r.log.end(), place{}
 	r.restart()
 	if goesOn {
 		out.put(outInstalled, r.slot, nil, 1)

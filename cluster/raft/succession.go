@@ -1,9 +1,6 @@
 package main
 
-import (
-	"go.etcd.io/etcd/raft"
-	"go.etcd.io/etcd/raft/raftpb"
-)
+import "go.etcd.io/raft/v3"
 
 // turnTicks is how long each voter leaves it to the one before it to stand for
 // election when the leader is known to be dead. At once, all would vote for
@@ -53,7 +50,7 @@ func (r *replica) leaderIsDead(out *output) {
 		r.precedence.defers {
 		return
 	}
-	r.next = &succession{leader: now.Lead, term: now.Term}
+	r.next = &succession{leader: now.Lead, term: now.GetTerm()}
 	for _, id := range r.log.members.Voters {
 		if r.precedence.isBefore(id, r.self) && id != now.Lead {
 			r.next.left += turnTicks
@@ -73,9 +70,8 @@ func (r *replica) succeed(ticks uint64, out *output) {
 	}
 	next, now := *r.next, r.node.BasicStatus()
 	r.next = nil
-	if now.RaftState == raft.StateFollower && now.Lead == next.leader && now.Term == next.term {
-		r.standNow(raftpb.Message{
-			Type: raftpb.MsgTimeoutNow, From: next.leader, To: r.self, Term: now.Term}, out)
+	if now.RaftState == raft.StateFollower && now.Lead == next.leader && now.GetTerm() == next.term {
+		r.standNow(next.leader, next.term, out)
 	}
 }
 

@@ -2,14 +2,23 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"sort"
 
-	"go.etcd.io/etcd/raft"
-	"go.etcd.io/etcd/raft/raftpb"
+	"go.etcd.io/raft/v3"
+	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
 )
 
 // place is an entry without what it says.
 type place struct{ index, term uint64 }
+
+// hardState is what a replica must not forget of elections, and a commit index.
+type hardState struct{ Term, Vote, Commit uint64 }
+
+func hardStateOf(core raft.BasicStatus) hardState {
+	return hardState{core.GetTerm(), core.GetVote(), core.GetCommit()}
+}
 
 // limits say how much of the log stays in memory once it is applied.
 type limits struct{ bytes, entries uint64 }
@@ -25,22 +34,21 @@ func (l limits) spare() limits {
 }
 
 // entryCost is what an entry takes in memory besides its data, roughly.
-const entryCost = 64
+const entryCost = 128
 
 // tail is the core's view of the log. Its last entries are in memory, among them
 // all that are not applied: some are still on their way to the disk. Of those
 // before them only their terms are known here, and what followers that are behind
 // need at the moment.
 type tail struct {
-	hard    raftpb.HardState
-	members raftpb.ConfState // as of the last entry that was applied
+	hard    hardState
+	members *raftpb.ConfState // as of the last entry that was applied
 	keep    limits
 	start   place   // nothing up to here is on the disk any more
 	terms   []place // behind it, the first entry of each term
 	first   uint64  // index of the first entry in memory, or of the next one
-	entries []raftpb.Entry
+	entries []*raftpb.Entry
 	size    uint64 // of these
-	dropped int    // entries before these that the array still has
 	needed  uint64 // entries behind it are to be handed out again; 0: none are
 	older   older
 
@@ -54,7 +62,7 @@ func (t *tail) last() uint64 { return t.first + uint64(len(t.entries)) - 1 }
 func (t *tail) startAt(at place) {
 	t.start, t.terms = at, nil
 	t.checksums = map[place]uint32{}
-	t.first, t.entries, t.size, t.dropped = at.index+1, nil, 0, 0
+	t.first, t.entries, t.size = at.index+1, nil, 0
 }
 
 // term of an entry behind the start, or of that.
@@ -67,28 +75,26 @@ func (t *tail) term(index uint64) uint64 {
 }
 
 // append takes entries in place of those that are there from the first one's
-// index on. What is replaced was never applied, but may be on its way to others.
-func (t *tail) append(add []raftpb.Entry) {
+// index on. What is replaced was never applied.
+func (t *tail) append(add []*raftpb.Entry) {
 	if len(add) == 0 {
 		return
 	}
-	from := add[0].Index
+	from := add[0].GetIndex()
 	if kept := from - t.first; kept < uint64(len(t.entries)) {
-		for i := range t.entries[kept:] {
-			t.size -= cost(&t.entries[kept+uint64(i)])
-		}
-		t.entries = t.entries[:kept:kept] // so that the next line copies them
+		t.size -= costOf(t.entries[kept:])
+		t.entries = slices.Delete(t.entries, int(kept), len(t.entries))
 		for n := len(t.terms); n > 0 && t.terms[n-1].index >= from; n-- {
 			t.terms = t.terms[:n-1]
 		}
 	}
 	t.entries = append(t.entries, add...)
-	for i := range add {
-		t.size += cost(&add[i])
-		if add[i].Term != t.term(add[i].Index) {
-			t.terms = append(t.terms, place{add[i].Index, add[i].Term})
+	for _, e := range add {
+		t.size += cost(e)
+		if e.GetTerm() != t.term(e.GetIndex()) {
+			t.terms = append(t.terms, placeOf(e))
 		}
-		t.noteChecksum(&add[i])
+		t.noteChecksum(e)
 	}
 }
 
@@ -102,26 +108,20 @@ func (t *tail) shrink(applied uint64, keep limits) {
 		applied = t.needed
 	}
 	n := 0
-	for ; n < len(t.entries) && t.entries[n].Index <= applied; n++ {
+	for ; n < len(t.entries) && t.entries[n].GetIndex() <= applied; n++ {
 		if t.size <= keep.bytes && uint64(len(t.entries)-n) <= keep.entries {
 			break
 		}
-		t.size -= cost(&t.entries[n])
+		t.size -= cost(t.entries[n])
 	}
 	t.drop(n)
 }
 
-// drop forgets the first n entries, whose sizes are subtracted already. They may
-// be on their way to others, so that their array is left as it is, and given up
-// when most of it is of no use.
+// drop forgets the first n entries, whose sizes are subtracted already.
 func (t *tail) drop(n int) {
 	t.first += uint64(n)
+	clear(t.entries[:n])
 	t.entries = t.entries[n:]
-	t.dropped += n
-	if t.dropped > len(t.entries) {
-		t.entries = append([]raftpb.Entry(nil), t.entries...)
-		t.dropped = 0
-	}
 }
 
 // trim forgets the entries up to one that is applied.
@@ -139,9 +139,7 @@ func (t *tail) trim(upTo uint64) {
 	}
 	if upTo >= t.first {
 		n := int(upTo + 1 - t.first)
-		for i := range t.entries[:n] {
-			t.size -= cost(&t.entries[i])
-		}
+		t.size -= costOf(t.entries[:n])
 		t.drop(n)
 	}
 }
@@ -150,8 +148,10 @@ func cost(e *raftpb.Entry) uint64 { return uint64(len(e.Data)) + entryCost }
 
 // ---- what the core asks ----------------------------------------------------
 
-func (t *tail) InitialState() (raftpb.HardState, raftpb.ConfState, error) {
-	return t.hard, t.members, nil
+func (t *tail) InitialState() (*raftpb.HardState, *raftpb.ConfState, error) {
+	hard := t.hard
+	return &raftpb.HardState{Term: &hard.Term, Vote: &hard.Vote, Commit: &hard.Commit},
+		t.members, nil
 }
 
 // FirstIndex is what the core looks at first when it wants entries.
@@ -174,7 +174,7 @@ func (t *tail) Term(index uint64) (uint64, error) {
 
 // Entries answers with as many entries of [from, to) as have maxSize bytes, but
 // at least one.
-func (t *tail) Entries(from, to, maxSize uint64) ([]raftpb.Entry, error) {
+func (t *tail) Entries(from, to, maxSize uint64) ([]*raftpb.Entry, error) {
 	if from < t.first {
 		if to > t.first {
 			to = t.first
@@ -187,23 +187,24 @@ func (t *tail) Entries(from, to, maxSize uint64) ([]raftpb.Entry, error) {
 	return upToSize(t.entries[from-t.first:to-t.first], maxSize), nil
 }
 
-func upToSize(all []raftpb.Entry, maxSize uint64) []raftpb.Entry {
+// upToSize returns a slice of its own, because the log clears its array.
+func upToSize(all []*raftpb.Entry, maxSize uint64) []*raftpb.Entry {
 	var size uint64
 	for i := range all {
-		size += uint64(all[i].Size())
+		size += uint64(proto.Size(all[i]))
 		if i > 0 && size > maxSize {
-			return all[:i:i]
+			return slices.Clone(all[:i])
 		}
 	}
-	return all[:len(all):len(all)]
+	return slices.Clone(all)
 }
 
 // Snapshot is asked for when a follower needs entries that are not here: they are
 // being fetched, or were trimmed, so that it has to get a state.
-func (t *tail) Snapshot() (raftpb.Snapshot, error) {
+func (t *tail) Snapshot() (*raftpb.Snapshot, error) {
 	if t.older.missed {
-		return raftpb.Snapshot{}, raft.ErrSnapshotTemporarilyUnavailable
+		return nil, raft.ErrSnapshotTemporarilyUnavailable
 	}
-	return raftpb.Snapshot{Metadata: raftpb.SnapshotMetadata{
-		ConfState: t.members, Index: t.start.index, Term: t.start.term}}, nil
+	return &raftpb.Snapshot{Metadata: &raftpb.SnapshotMetadata{
+		ConfState: t.members, Index: new(t.start.index), Term: new(t.start.term)}}, nil
 }

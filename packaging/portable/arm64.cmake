@@ -20,8 +20,7 @@ set(ENV{PKG_CONFIG_LIBDIR}
 # A cross compiler looks for ld.mold only in its own folders.
 add_link_options(-B/usr/bin)
 
-# Go, its sources and the compiler of Cap'n Proto are those of this machine.
+# Go and the compiler of Cap'n Proto are those of this machine.
 set(TROUPE_GO env GOARCH=arm64 go)
-set(TROUPE_GO_PATH /usr/share/gocode)
 set(CAPNP_EXECUTABLE /usr/bin/capnp CACHE FILEPATH "")
 set(CAPNPC_CXX_EXECUTABLE /usr/bin/capnpc-c++ CACHE FILEPATH "")

@@ -217,9 +217,15 @@ bool machine::turn(std::size_t reactor) {
 }
 
 bool machine::step(node_storage::work which) {
-  const bool has_stored =
-    which == node_storage::work::log && store_dead_letters();
-  return node_->storage()->step(which) || has_stored;
+  if (which != node_storage::work::log)
+    return node_->storage()->step(which);
+  const bool has_stored = store_dead_letters();
+  // A real writer wakes up between any two requests, so some groups leave the
+  // rest in flight. An idle step must draw no random number.
+  auto& log = node_->storage()->log();
+  const auto turn = (process_ + log.counters().groups) % 9;
+  return log.step(shape_.make_log && turn % 3 == 0 ? 1 + turn / 3 : SIZE_MAX)
+         || has_stored;
 }
 
 int machine::attach(std::size_t reactor) {
@@ -246,6 +252,9 @@ void machine::write_rows() {
   for (auto* x : node_->shared().shard_actors) {
     x->here().adopt_this_thread();
     x->flush();
+  }
+  while (node_->storage()->log().progress().holds_state()
+         && step(node_storage::work::log)) {
   }
   while (step(node_storage::work::state)) {
   }

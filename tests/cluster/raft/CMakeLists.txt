@@ -5,7 +5,7 @@ troupe_batch(troupe_raft_harness agreement.cpp broken_rules.cpp node.cpp three.c
 troupe_test_program(cluster_raft TIER quick LABELS raft storage DEPENDS troupe::raft_harness)
 troupe_suites(cluster_raft simulation.cpp bulk_test.cpp catch_up_test.cpp log_test.cpp
   member_log_test.cpp members_test.cpp process_test.cpp records_test.cpp repair_test.cpp
-  simulation_test.cpp start_test.cpp succession_test.cpp election_seed.cpp)
+  simulation_test.cpp start_test.cpp succession_test.cpp writes_test.cpp election_seed.cpp)
 
 troupe_test(cluster_raft_chaos TIER chaos COMMAND cluster_raft_test --color_output=no
   --log_level=message

@@ -13,11 +13,10 @@ void raft_node::tell_early() {
       || shape_.broken == broken_rule::reads_ask_a_majority
       || shape_.broken == broken_rule::conflicting_suffix_goes)
     return;
-  for (auto& x : replicas_) {
-    x->log->appended(0);
-    if (shape_.broken != broken_rule::votes_wait_for_fsync)
-      x->log->appended(x->log->last_index());
-  }
+  for (auto& x : replicas_)
+    if (shape_.broken != broken_rule::votes_wait_for_fsync
+        || x->log->leader() == shard::node_id::none)
+      x->log->written(storage::log_ticket::all);
 }
 
 std::vector<std::string> raft_node::stored(std::uint16_t shard) const {

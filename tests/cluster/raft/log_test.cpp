@@ -18,6 +18,8 @@ BOOST_AUTO_TEST_CASE(a_single_voter_commits_what_is_on_its_disk) {
   replica one{1, 1};
   one.log->campaign();
   one.turn();
+  BOOST_CHECK((one.log->role() == raft_role::candidate));
+  one.write(); // its vote
   BOOST_CHECK((one.log->role() == raft_role::leader));
   BOOST_TEST(!one.log->leads()); // its first entry is not on the disk
   one.write();
@@ -333,12 +335,11 @@ BOOST_AUTO_TEST_CASE(a_message_of_another_library_version_is_accepted) {
   all.a.propose("x");
   BOOST_REQUIRE(!all.a.sent.empty());
   for (auto& message : all.a.sent) {
-    auto& bytes = message.second;
-    // The last field, a `rejectHint` of 0, gives way to the unknown field 15.
-    BOOST_REQUIRE(bytes[bytes.size() - 2] == 11U << 3U);
-    bytes[bytes.size() - 2] = 15U << 3U;
-    bytes.back() = 0x80;
-    bytes.push_back(1);
+    // What etcd 3.4 adds to each: an empty snapshot, `reject` and its hint.
+    // Then the unknown field 15.
+    message.second.insert(message.second.end(),
+                          {0x4a, 8, 0x12, 6, 0x0a, 0, 0x10, 0, 0x18, 0, 0x50, 0,
+                           0x58, 0, 0x78, 0x80, 1});
   }
   all.settle();
   BOOST_TEST(all.a.committed.back() == "2 x");

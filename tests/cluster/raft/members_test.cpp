@@ -25,7 +25,7 @@ void change(replica& leader, what kind, std::uint64_t node) {
 
 /// A cluster of one that has grown to three, with node 2 as its leader.
 struct grown : by_hand {
-  explicit grown(const raft_options& options = {}) : by_hand(1, options) {
+  grown() : by_hand(1) {
     elect(1);
     for (const std::uint64_t id : {2, 3}) {
       add();
@@ -238,20 +238,7 @@ BOOST_AUTO_TEST_CASE(a_learner_applies_nothing_that_no_voter_has_on_its_disk) {
   BOOST_TEST(b.committed.size() == before + 1);
 }
 
-// The core's own fault: it shows that the test before this one could fail.
-BOOST_AUTO_TEST_CASE(without_that_rule_a_term_has_two_leaders) {
-  raft_options broken;
-  broken.ignores_changes = true;
-  grown all{broken};
-  all.hand_over_to_one_that_starts();
-  all.silence({2, 3});
-  all.elect(3, {2, 3});
-  BOOST_CHECK((all.of(1).log->role() == raft_role::leader));
-  BOOST_CHECK((all.of(3).log->role() == raft_role::leader));
-  BOOST_TEST(all.of(1).log->term() == all.of(3).log->term());
-}
-
-BOOST_AUTO_TEST_CASE(nobody_is_told_to_stand_while_a_change_is_on_its_way) {
+BOOST_AUTO_TEST_CASE(who_is_told_to_stand_applies_a_committed_change_first) {
   three all;
   all.elect(1);
   const auto hear = [](replica& to, const auto& messages) {
@@ -274,21 +261,15 @@ BOOST_AUTO_TEST_CASE(nobody_is_told_to_stand_while_a_change_is_on_its_way) {
   all.a.log->transfer(n(2));
   all.a.turn();
   hear(all.a, take(all.b, 1));
-  // That the change is committed, and that it is to stand at once: the second
-  // overtakes the first. It begins with its type, 14.
-  auto messages = take(all.a, 2);
-  const auto stands = std::partition(messages.begin(), messages.end(),
-                                     [](const auto& x) { return x[1] == 14; });
-  const std::vector stand(messages.begin(), stands);
-  messages.erase(messages.begin(), stands);
-  BOOST_REQUIRE_EQUAL(stand.size(), 1U);
-  hear(all.b, stand);
-  BOOST_CHECK((all.b.log->role() == raft_role::follower));
-  hear(all.b, messages);
+  // That the change is committed, and that it is to stand at once, in one turn.
+  all.a.write();
+  hear(all.b, take(all.a, 2));
   BOOST_CHECK((all.b.log->members() == log_members{{n(1), n(2)}, {}}));
-  BOOST_TEST(all.b.write()); // that it is committed
-  hear(all.b, stand);
   BOOST_CHECK((all.b.log->role() == raft_role::candidate));
+  all.b.sent.clear();
+  all.b.write(); // the commit of the change, and its vote
+  BOOST_REQUIRE_EQUAL(all.b.sent.size(), 1U);
+  BOOST_TEST(all.b.sent.front().first == 1U);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

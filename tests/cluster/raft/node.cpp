@@ -225,6 +225,8 @@ void raft_node::flush_rows(std::uint16_t shard) {
   of.state.take_changes(of.applied, changes);
   of.disk.write(changes.take());
   world_.rows(shard, of.applied, row_store{of.disk, shard}.dump());
+  if (store_->progress().holds_state()) // as the state writer does
+    return;
   auto& all = on_disk_[shard];
   all.push_back({of.disk, of.start});
   // Rows are synced now and then; what is, need not stay in memory.
@@ -385,6 +387,9 @@ bool raft_node::write() {
       before.push_back(stored(shard));
     worked = store_->step();
     keep_suffixes(before);
+  } else if (shape_.broken == broken_rule::none && world_.random(0, 3) == 0) {
+    worked = store_->step(world_.random(1, 3)); // The rest stays in flight.
+    world_.to_write(*this);
   } else {
     worked = store_->step();
   }

@@ -122,7 +122,7 @@ void replica::turn() {
 }
 
 bool replica::write() {
-  auto wrote = store->step();
+  auto wrote = !disk_hangs && store->step();
   if (reads)
     for (const auto& [from, to] : std::exchange(fetches, {})) {
       log->fetched(read_older(*store, by_hand_shard, from, to, 10'000));

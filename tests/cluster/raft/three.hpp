@@ -62,8 +62,9 @@ public:
   std::size_t refused = 0; ///< changes of members
   lines states;            ///< that it was asked to send
   std::deque<std::pair<shard::log_index, shard::log_index>> fetches;
-  bool reads = true;    ///< `write` reads older entries, too
-  std::size_t read = 0; ///< how often it did
+  bool disk_hangs = false; ///< `write` does nothing
+  bool reads = true;       ///< `write` reads older entries, too
+  std::size_t read = 0;    ///< how often it did
   std::vector<shard::entry_ptr> given_back;
 
 private:

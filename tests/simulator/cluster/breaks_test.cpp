@@ -101,6 +101,15 @@ BOOST_AUTO_TEST_CASE(applying_before_the_fsync_is_noticed) {
         {"node: shard"}, 3);
 }
 
+BOOST_AUTO_TEST_CASE(an_acknowledgement_of_a_write_in_flight_is_noticed) {
+  finds(rule::writes_count_singly, {"I", "node", "replicas", "session"}, 1,
+        {.disk_faults = true});
+}
+
+BOOST_AUTO_TEST_CASE(a_leaders_state_that_outruns_its_log_is_noticed) {
+  finds(rule::states_wait_for_logs, {"node: shard"}, 1, {.disk_faults = true});
+}
+
 BOOST_AUTO_TEST_CASE(a_proposal_that_counts_twice_is_noticed) {
   finds(rule::proposals_count_once, {"I", "session"}, 8);
 }

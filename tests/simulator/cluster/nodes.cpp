@@ -254,7 +254,7 @@ bool nodes::member::stalls(node_storage::work which) const {
 void nodes::member::report_unsynced_writes() {
   for (auto& [reactor, its] : replicas)
     for (std::uint16_t shard = 0; shard < all.shards_; ++shard) {
-      const auto* log = its->raft(shard);
+      auto* log = its->raft(shard);
       if (log == nullptr)
         continue;
       // A report schedules a turn, so a node that repeats it is never idle.
@@ -263,7 +263,7 @@ void nodes::member::report_unsynced_writes() {
         continue;
       reactor->adopt_this_thread();
       auto& actor = *on->node().shared().shard_actors[shard];
-      actor.appended(0);
+      log->written(storage::log_ticket::all);
       actor.appended(log->last_index());
       if (has_fault(unsynced::applied)) { // the state outruns the log
         actor.flush();
