@@ -34,7 +34,6 @@ public:
   bool has_failed() const noexcept { return result_ == outcome::failed; }
   /// Whether it has failed only because a server is away or overloaded.
   bool is_undecided() const noexcept { return has_failed() && is_undecided_; }
-  /// Names the server that has refused or failed, for the log.
   /// The message with the servers' changes.
   const protocol::message& message() const noexcept { return *request.message; }
   std::string_view unmounted_topic() const noexcept {
@@ -60,7 +59,7 @@ private:
   bool is_undecided_ = false;
   bool is_too_large_ = false;
   outcome result_ = outcome::failed;
-  std::string cause_;
+  std::string cause_; ///< names the server that has refused or failed
   std::function<void(hooked_message&)> then_;
 };
 

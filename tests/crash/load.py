@@ -98,7 +98,7 @@ Ordeal = Callable[[Faults], Awaitable[None]]
 
 
 def make_thing_clients(world: World, interval: float) -> list[Role]:
-    """From cluster version 8 on, an exact filter for an answer's topic has two shards."""
+    """An exact filter for an answer's topic has two shards."""
     topics = [(f"$aws/things/unregistered-{i}/{suffix}", 1 + i % 2, False)
               for i, suffix in enumerate(("shadow/update", "shadow/update/accepted",
                                           "shadow/update/delta", "jobs/notify", "jobs/get", "log"))]

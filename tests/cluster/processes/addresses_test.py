@@ -6,7 +6,6 @@ import shutil
 import signal
 import subprocess
 import tempfile
-import time
 import unittest
 
 from scripts.free_ports import free_port
@@ -66,18 +65,6 @@ class ConfiguredAddresses(unittest.TestCase):
         cluster.start(c)
         self.wait_until_listed(cluster, c, moved)
         wait_for_link(edge, c.name)
-
-    @long_tier
-    def test_an_address_is_not_changed_before_the_upgrade_is_finalized(self) -> None:
-        cluster = self.enterContext(Cluster(*SETTINGS, "cluster.max_version=8"))
-        a, _, c = cluster.nodes
-        listed, moved = c.address, f"{own_address()}:7000"
-        self.assertEqual(0, c.end())
-        c.configuration.write_text(c.configuration.read_text().replace(listed, moved))
-        cluster.start(c)
-        publish_through(c)
-        time.sleep(3)  # A node compares the addresses once a second.
-        self.assertEqual(listed, seen_by(a)["c"]["address"])
 
     @long_tier
     def test_a_mistyped_port_in_the_configuration_is_not_listed(self) -> None:

@@ -13,7 +13,7 @@ from tests.support.client import Client
 from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster, Node
 from tests.support.paths import ROOT
 from tests.support.sites import Sites
-from tests.support.versions import PREVIOUS_PROGRAM
+from tests.support.versions import AS_OLD, PREVIOUS_PROGRAM
 from tests.support.waiting import PATIENCE, eventually
 
 EXIT_STORAGE = 5
@@ -127,7 +127,7 @@ class WithAWholeCopy(DamageCase):
         self.wait_for_repair(a)
 
     def test_nodes_of_the_last_release_verify_their_copies(self) -> None:
-        a, b, c = self.begin(QUICK_PASS, "cluster.max_version=11")
+        a, b, c = self.begin(QUICK_PASS, AS_OLD)
         for node in (b, c):
             node.end()
             node.start(program=PREVIOUS_PROGRAM)

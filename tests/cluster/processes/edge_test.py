@@ -87,19 +87,6 @@ class Edges(unittest.TestCase):
         self.assert_refused(c, "are both edge nodes", f"cluster.nodes=[2 b {b.address}]")
 
     @long_tier
-    def test_an_edge_waits_until_the_upgrade_is_finalized(self) -> None:
-        cluster = self.enterContext(Cluster(*SETTINGS, nodes=1, edges=1, start=False))
-        a, b = cluster.nodes
-        a.start("cluster.max_version=5")
-        a.wait_until_ready()
-        b.start()
-        eventually(lambda: "cluster finalize" in b.log(), b.log)
-        self.assertFalse(b.is_ready())
-        a.restart()
-        eventually(lambda: a.ctl("cluster", "finalize").returncode == 0)
-        b.wait_until_ready()
-
-    @long_tier
     def test_clients_of_an_edge_outlast_a_killed_and_a_paused_leader(self) -> None:
         cluster = self.enterContext(Cluster(*SETTINGS, edges=1))
         edge, = cluster.edges

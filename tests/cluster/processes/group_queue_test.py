@@ -18,7 +18,7 @@ from tests.support.packets import (PUBACK, PUBLISH, SUBACK, UNSUBACK, UNSUBSCRIB
                                    acknowledgement, publish_packet, read_publish, string,
                                    subscribe_packet)
 from tests.support.tiers import long_tier
-from tests.support.versions import PREVIOUS_PROGRAM
+from tests.support.versions import AS_OLD, PREVIOUS_PROGRAM
 from tests.support.waiting import PATIENCE, eventually
 
 GROUP = "$share/books/up/#"
@@ -318,9 +318,9 @@ class AfterASplitOfOneNode(AfterASplit):
 class BesideThePreviousProgram(Backends):
     """One node runs TROUPE_PREVIOUS_PROGRAM, if that is set."""
 
-    def compare_replicas(self, version):
+    def test_replicas_agree(self):
         cluster = self.enterContext(Cluster(TOLERATE_SLOW_DISKS, TOLERATE_STALLS, "shards.count=4",
-                                            f"cluster.max_version={version}", start=False))
+                                            AS_OLD, start=False))
         self.nodes, self.members, self.handled, self.published = cluster.nodes, [], [], 0
         for node in self.nodes:
             node.start(program=PREVIOUS_PROGRAM if node is self.nodes[1] else None)
@@ -343,12 +343,6 @@ class BesideThePreviousProgram(Backends):
             verify()
         self.work_until(lambda: len({x for _, _, x in self.handled}) == self.published)
         verify()
-
-    def test_replicas_agree_without_a_queue(self):
-        self.compare_replicas(10)
-
-    def test_replicas_agree_with_a_queue(self):
-        self.compare_replicas(11)
 
 
 @long_tier

@@ -7,6 +7,7 @@ from tests.support.api import Api, administrator
 from tests.support.client import Client
 from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster, Node
 from tests.support.tiers import long_tier
+from tests.support.versions import PREVIOUS_PROGRAM, needs_old_data
 from tests.support.waiting import eventually
 
 SETTINGS = ("shards.count=4", "cluster.drain_wait=0s", TOLERATE_SLOW_DISKS, TOLERATE_STALLS)
@@ -80,19 +81,17 @@ class Placement(unittest.TestCase):
         eventually(lambda: any(first.name in x for x in cluster.wait_until_placed().values()))
 
     @long_tier
+    @needs_old_data
     def test_an_upgraded_cluster_keeps_all_replicas_until_it_is_told_otherwise(self) -> None:
         cluster = self.enterContext(Cluster(*SETTINGS, nodes=4, start=False))
         for node in cluster.nodes:
-            node.start("cluster.max_version=5")
+            node.start("cluster.max_version=5", program=PREVIOUS_PROGRAM)
         for node in cluster.nodes:
             node.wait_until_ready()
         a = cluster.nodes[0]
-        self.refused(a, "troupe ctl cluster finalize", "replicas", "3")
-        self.refused(a, "troupe ctl cluster finalize", "leader-zones", "none")
         for node in cluster.nodes:
             node.end()
         cluster.start()
-        eventually(lambda: a.ctl("cluster", "finalize").returncode == 0)
         self.assertEqual([4] * 4, sizes(cluster.wait_until_placed()))
         self.assertEqual(0, a.ctl("cluster", "replicas", "3").returncode)
         eventually(lambda: sizes(cluster.wait_until_placed()) == [3] * 4)

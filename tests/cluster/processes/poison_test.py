@@ -18,7 +18,6 @@ from tests.support.tiers import long_tier
 from tests.support.waiting import eventually
 
 ODD_TOPIC = "plant/sensor-7\r\n"
-REORDER = "durable.reorder_for_poison=true"
 INNOCENT = [b"%d" % i for i in range(40)]
 
 
@@ -153,10 +152,6 @@ class Order(unittest.TestCase):
         with Broker("mqtt.shared_subscription_strategy=hash_topic") as broker:
             self.assertEqual(self.after_a_bad_line(broker, "$share/g/door"), b"unlock")
 
-    def test_the_setting_prefers_progress(self):
-        with Broker(REORDER) as broker:
-            self.assertEqual(self.after_a_bad_line(broker, "+"), b"lock")
-
     def story(self, node, other):
         """Messages that need a command, and others that become dead letters by themselves."""
         own = [Receiver(node.port, f"own-{qos}", "plant/+", qos) for qos in (1, 2)]
@@ -246,7 +241,9 @@ class Poison(unittest.TestCase):
         everyone = [*own, odd, *group, once, *flaky, healthy]
         with running(*everyone, Ticker(other.port, "plant/tick", "odd/tick")):
             publish(other, "fine", *INNOCENT)
-            publish(other, "plant/1", *INNOCENT[:5], b"poison", *INNOCENT[5:])
+            publish(other, "plant/1", *INNOCENT[:5])
+            publish(other, ODD_TOPIC, b"poison")
+            publish(other, "plant/1", *INNOCENT[5:])
             publish(other, "odd/" + ODD_TOPIC, *[b"poison"] * 50)
             expected = {"sessions": 3, "group:g": 1, "group:odd": 50}
             eventually(lambda: all(x.handled == INNOCENT for x in (*own, once)),
@@ -278,22 +275,22 @@ class Poison(unittest.TestCase):
             self.assertEqual(healthy.handled.count(b"poison"), 1)
 
     def test_one_node(self):
-        with Broker("node.reactors=2", REORDER) as broker:
+        with Broker("node.reactors=2") as broker:
             self.story(broker, broker)
 
     @long_tier
     def test_receivers_on_an_edge_node(self):
-        with Cluster(TOLERATE_SLOW_DISKS, TOLERATE_STALLS, "shards.count=4", REORDER,
+        with Cluster(TOLERATE_SLOW_DISKS, TOLERATE_STALLS, "shards.count=4",
                      nodes=4, edges=1) as cluster:
             self.story(cluster.edges[0], cluster.storing[0])
 
     @long_tier
     def test_witnesses_from_far_behind_arrive_once(self):
-        with Broker("mqtt.max_awaiting_rel=1000", REORDER) as broker:
+        with Broker("mqtt.max_awaiting_rel=1000") as broker:
             receivers = [Receiver(broker.port, f"own-{qos}", "plant/+", qos) for qos in (1, 2)]
             ahead, behind = [b"a%d" % i for i in range(200)], [b"b%d" % i for i in range(5)]
             with running(*receivers):
-                publish(broker, "plant/1", b"poison", *ahead)
+                publish(broker, ODD_TOPIC, b"poison", *ahead)
                 publish(broker, "plant/2", *behind)
                 for x in receivers:
                     eventually(lambda: len(x.handled) >= 205, lambda: x.handled)

@@ -12,7 +12,7 @@ from tests.support.disk_faults import BARELY_FREE_BYTES, DiskFaults
 from tests.support.paths import ROOT
 from tests.support.sites import Sites
 from tests.support.tiers import long_tier
-from tests.support.versions import PREVIOUS_PROGRAM
+from tests.support.versions import AS_OLD, PREVIOUS_PROGRAM, needs_old_data
 from tests.support.waiting import PATIENCE, eventually
 
 EXIT_STORAGE = 5
@@ -166,9 +166,28 @@ class AtTheStart(RepairCase):
             self.assertNotIn(b"pay/", file.read_bytes() if file.exists() else b"", file)
 
     @long_tier
-    def test_at_version_10_a_node_joins_again_and_can_be_rolled_back(self):
-        held = "cluster.max_version=10"
-        a, b, c = self.begin(held, NO_FLUSH)
+    @needs_old_data
+    def test_a_log_of_version_10_is_set_aside_instead_of_shortened(self):
+        self.cluster = self.enterContext(
+            Cluster(TOLERATE_SLOW_DISKS, TOLERATE_STALLS, NO_FLUSH, start=False))
+        a = self.cluster.nodes[0]
+        for node in self.cluster.nodes:
+            node.start("cluster.max_version=10", program=PREVIOUS_PROGRAM)
+        for node in self.cluster.nodes:
+            node.wait_until_ready()
+        self.open_ledger(a)
+        self.pay(a)
+        self.check_replicas_are_equal(a)
+        for node in self.cluster.nodes:
+            node.kill()
+        damage.zero_last_block(a.data_dir)
+        self.cluster.start()
+        self.check_repaired(a, "log.db", "state.db")
+        self.check_payments(a)
+
+    @long_tier
+    def test_a_repaired_node_can_be_rolled_back(self):
+        a, b, c = self.begin(AS_OLD, NO_FLUSH)
         c.end()
         c.start(program=PREVIOUS_PROGRAM)
         c.wait_until_ready()
@@ -176,7 +195,7 @@ class AtTheStart(RepairCase):
         a.kill()
         damage.zero_last_block(a.data_dir)
         self.cluster.start(a)
-        self.check_repaired(a, "log.db", "state.db")
+        self.check_repaired(a, "log.db")
         for program in (PREVIOUS_PROGRAM, None):
             a.end()
             a.start(program=program)

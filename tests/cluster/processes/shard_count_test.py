@@ -8,16 +8,11 @@ from tests.support.broker import SIXTEEN_SHARDS, Broker, troupe
 from tests.support.client import Client
 from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster, Node
 from tests.support.tiers import long_tier
-from tests.support.versions import PREVIOUS_PROGRAM, newest_version_of
+from tests.support.versions import AS_OLD, PREVIOUS_PROGRAM, previous_settings
 from tests.support.waiting import eventually
 
-#: Without the released program, these settings give its defaults and its handshake.
-AS_RELEASED = () if PREVIOUS_PROGRAM else (SIXTEEN_SHARDS, "cluster.max_version=10")
-ONE_SHARD_SINCE = 11
-
-
-def released_shards():
-    return 1 if PREVIOUS_PROGRAM and newest_version_of(PREVIOUS_PROGRAM) >= ONE_SHARD_SINCE else 16
+#: Without the released program, this one is held at its version.
+AS_RELEASED = previous_settings()
 
 
 def layout_of(node):
@@ -112,7 +107,7 @@ class Founding(Case):
 
 @long_tier
 class TwoReleases(Case):
-    def found(self, released, shards, *settings):
+    def found(self, released, *settings):
         """@param released  the names of the nodes that run the released program"""
         cluster = self.lay_out()
         for node in cluster.nodes:
@@ -122,21 +117,21 @@ class TwoReleases(Case):
                 node.start(*settings)
         for node in cluster.nodes:
             node.wait_until_ready()
-        self.assertEqual(shards, len(cluster.wait_until_placed()))
+        self.assertEqual(1, len(cluster.wait_until_placed()))
         self.check_delivery(cluster.nodes[0], cluster.nodes[2])
         return cluster
 
     def test_a_released_node_founds_the_cluster(self):
-        self.found("a", released_shards())
+        self.found("a")
 
     def test_a_new_node_founds_it_with_a_released_one_and_they_upgrade(self):
-        cluster = self.found("c", released_shards())
+        cluster = self.found("c")
         cluster.nodes[2].restart()
         eventually(lambda: cluster.nodes[0].ctl("cluster", "finalize").returncode == 0)
-        self.assertEqual([(released_shards(), [])] * 3, [layout_of(x) for x in cluster.nodes])
+        self.assertEqual([(1, [])] * 3, [layout_of(x) for x in cluster.nodes])
 
     def test_a_released_node_joins_a_cluster_that_has_kept_the_way_back_open(self):
-        cluster = self.found("", 16, "cluster.max_version=10")
+        cluster = self.found("", AS_OLD)
         fourth = cluster.add(start=False)
         cluster.join(fourth)
         fourth.start(*AS_RELEASED, program=PREVIOUS_PROGRAM)
