@@ -88,6 +88,8 @@ public:
   const backend_set& backends() const { return backends_; }
   /// The decision if no ACL rule matches a client without an ACL of its own.
   auth::decision no_match() const;
+  /// The `no_match` that an operator has set; `ignore` if there is none.
+  auth::decision chosen_no_match() const;
   /// @returns the object for the node, or null if no cached decision depends on
   ///          those back ends.
   std::shared_ptr<const actors::access_control> reset_caches(chain_kind kind);
@@ -108,8 +110,6 @@ private:
   void replace_users();
   std::shared_ptr<const actors::access_control> make();
   void follow_backends();
-  /// The `no_match` that an operator has set; `ignore` if there is none.
-  auth::decision chosen_no_match() const;
   void add_authenticators(actors::access_control& to, bool has_users);
   void set_rules(actors::access_control& of);
 

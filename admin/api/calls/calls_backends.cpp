@@ -32,6 +32,8 @@ api_result show_settings(api_server& api, const api_request& /*request*/) {
     const bool allows = broker.accounts().no_match() == auth::decision::allow;
     return json::object{
       {"no_match", allows ? "allow" : "deny"},
+      {"no_match_is_auto",
+       broker.accounts().chosen_no_match() == auth::decision::ignore},
       {"deny_action",
        acl.deny == config::deny_action::disconnect ? "disconnect" : "ignore"},
       {"cache", json::object{{"enable", acl.cache_entries != 0},
@@ -109,6 +111,9 @@ constexpr api_field settings_fields[] = {
                    "returns to the configuration file's value")
     .one_of("allow|deny|auto")
     .must(),
+  boolean("no_match_is_auto",
+          "Whether no_match is not set, so that a client with an allow rule of "
+          "its own is denied all else; it is read-only"),
   text("deny_action", "The setting auth.acl.deny_action; it is read-only here"),
   any("cache", "The cache settings of [auth.acl]; they are read-only here"),
 };
