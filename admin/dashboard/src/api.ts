@@ -50,6 +50,7 @@ export async function send(method: string, to: string, body?: unknown, signal?: 
   if (body !== undefined) headers["Content-Type"] = "application/json";
   return checked(await fetch(`api/v5/${to}`, {
     method, headers, signal, cache: "no-store", credentials: "omit",
+    keepalive: method === "DELETE", // A page that is being closed deletes its trace.
     body: body === undefined ? undefined : JSON.stringify(body),
   }), proof);
 }

@@ -102,7 +102,7 @@ export function mayOpen(page: string): boolean {
   if (session.get()?.role === "publisher") return page === "tool";
   if (page === "keys") return mayChange() && isUser();
   if (page === "tool") return seesPayloads();
-  return ["", "search", "tenant", "clients", "client", "topics", "groups", "retained", "streams", "users",
+  return ["", "search", "tenant", "clients", "client", "topics", "groups", "retained", "delayed", "streams", "users",
     "devices", "device", "device-import", "device-kinds", "jobs", "job", "files"].includes(page);
 }
 

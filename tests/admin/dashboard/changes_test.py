@@ -255,7 +255,7 @@ class Traffic(Pages):
     def test_a_retained_message_is_shown_and_deleted(self) -> None:
         self.api.post("/publish", {"topic": MARKUP, "payload": "kept", "retain": True}, 202)
         self.see("retained", "retained.title", MARKUP)
-        self.browser.click(self.texts["retained.show"], "main button", MARKUP)
+        self.browser.click(self.texts["payload.show"], "main button", MARKUP)
         self.browser.wait_for_text("kept")
         self.do("act.delete", MARKUP)
         self.gone(MARKUP)

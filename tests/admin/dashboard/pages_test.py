@@ -36,6 +36,8 @@ PAGES = [
     ("topics", "topics.title", "prices/#"),
     ("topics?match_topic=prices/1", "topics.title", MARKUP),
     ("retained", "retained.title", "plant/1/state"),
+    ("delayed", "delayed.title", ""),
+    ("traces", "traces.title", ""),
     ("groups", "groups.title", "archive"),
     ("streams", "streams.title", ""),
     ("tool", "tool.title", ""),

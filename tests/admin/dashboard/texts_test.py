@@ -21,8 +21,8 @@ ROOT = pathlib.Path(sys.argv.pop(1) if len(sys.argv) > 1 else ".") / "admin" / "
 BY_WORD = ("timeline.view.", "timeline.event.", "timeline.reason.", "timeline.detail.",
            "ban.", "role.", "rule.", "state.", "trouble.", "actions.", "connectors.", "sources.",
            "alarm.", "counter.", "health.", "setting.", "channel.", "drain.state.",
-           "credential.type.", "receipt_reason.", "error.status.", "reason.", "hop.",
-           "audit.do.", "audit.of.", "certificates.kind.", "impact.of.", "impact.is.",
+           "credential.type.", "trace.type.", "receipt_reason.", "error.status.", "reason.", "hop.",
+           "home.job.", "audit.do.", "audit.of.", "certificates.kind.", "impact.of.", "impact.is.",
            "settings.subject.", "settings.type.", "settings.origin.", "settings.locked.")
 
 

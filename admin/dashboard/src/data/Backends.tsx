@@ -4,6 +4,7 @@ import { useState } from "preact/hooks";
 import { call, path } from "../api";
 import { Act } from "../parts/Dialog";
 import { Amount, Badge, Empty, Failure, explain, say } from "../parts/Notice";
+import { NoMatch } from "../parts/NoMatch";
 import { Table } from "../parts/Table";
 import type { Narrow, Reply } from "../replies";
 import { link } from "../route";
@@ -70,19 +71,6 @@ function Buttons({ chain, of: x, above, edit, done }: {
       )}
     </>
   );
-}
-
-function NoMatch() {
-  const settings = useAnswer<Reply<"GET /authorization/settings">>("authorization/settings", 5_000);
-  const now = settings.value?.no_match;
-  return now ? (
-    <p class="below">
-      {t(now === "allow" ? "backend.no_match_allows" : "backend.no_match_denies")}{" "}
-      <Act label="backend.no_match" quiet done={settings.again} act={(body) => call("PUT", "authorization/settings", body)}
-        fields={[{ name: "no_match", label: "backend.no_match", value: now,
-          options: [["deny", t("rule.deny")], ["allow", t("rule.allow")], ["auto", t("backend.no_match_auto")]] }]} />
-    </p>
-  ) : null;
 }
 
 export function Backends({ chain }: { chain: Chain }) {

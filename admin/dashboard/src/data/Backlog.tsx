@@ -43,6 +43,9 @@ export function Backlog({ of: rule }: { of: DataRule }) {
       {queues.filter(({ queue }) => names.includes(queue)).map(({ queue, count }) => (
         <p class="notice" key={queue}><a href={link("dead-letters", queue)}>{t("dead.of_action", { id: queue, n: count })}</a></p>
       ))}
+      {queues.filter(({ queue }) => names.some((name) => queue === `sql:${name}`)).map(({ queue, count }) => (
+        <p class="notice" key={queue}><a href={link("dead-letters", queue)}>{t("dead.of_sql", { id: queue.slice(4), n: count })}</a></p>
+      ))}
     </>
   );
 }

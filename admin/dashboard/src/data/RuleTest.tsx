@@ -1,7 +1,8 @@
 // Tries a statement on a made-up message or event. Nothing is sent anywhere.
 
 import { useState } from "preact/hooks";
-import { call, CallError } from "../api";
+import { CallError, send } from "../api";
+import { parseLongIntegers } from "../devices/json";
 import { Choice } from "../parts/Dialog";
 import { Failure } from "../parts/Notice";
 import { language } from "../settings";
@@ -46,7 +47,8 @@ export function RuleTest({ sql, from = "", take }: { sql: string; from?: string;
     tell(undefined);
     try {
       const context = { event_type: event.event_type, ...readSettings(sent.currentTarget as HTMLFormElement, columns, sample) };
-      tell({ sql, said: JSON.stringify(await call("POST", "rule_test", { sql, context }), null, 2) });
+      const output = await (await send("POST", "rule_test", { sql, context })).text();
+      tell({ sql, said: JSON.stringify(parseLongIntegers(output), null, 2) });
     } catch (problem) {
       tell({ sql, said: problem as Error });
     }

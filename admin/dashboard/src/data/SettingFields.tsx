@@ -1,5 +1,6 @@
 // Forms that are made from declarations of settings, and what is read from them.
 
+import { parseLongIntegers } from "../devices/json";
 import { serverText } from "../messages";
 import { FieldInput, read, type Field } from "../parts/Dialog";
 import { known, t } from "../texts";
@@ -32,7 +33,7 @@ function parsed(setting: Setting, entered: string | boolean): unknown {
   if (type === "texts") return entered.split("\n").filter((line) => line !== "");
   if (type !== "map" && type !== "any") return entered;
   try {
-    return JSON.parse(entered);
+    return parseLongIntegers(entered);
   } catch (problem) {
     if (type === "any" && !/^\s*[[{]/.test(entered)) return entered;
     throw new Error(`${t("form.no_json", { name })} ${(problem as Error).message}`);

@@ -6,23 +6,24 @@ import { serverText } from "../messages";
 import { explain } from "../parts/Notice";
 import type { Reply } from "../replies";
 import { t } from "../texts";
+import type { Draft } from "./types";
 
 export type Checked = Reply<"POST /rule_check"> & { mistake?: string };
 
 /** `from` is that of the last statement without a mistake. */
-export function useChecked(sql: string, saved: Checked | undefined, asks: boolean): Checked {
+export function useChecked({ id, sql, actions }: Draft, saved: Checked | undefined, asks: boolean): Checked {
   const [checked, tell] = useState<Checked>(saved ?? { from: [], warnings: [] });
   useEffect(() => {
     if (!asks) return;
     const stop = new AbortController();
-    const timer = setTimeout(() => call<Checked>("POST", "rule_check", { sql }, stop.signal).then(tell, (problem: Error) => {
+    const timer = setTimeout(() => call<Checked>("POST", "rule_check", { id: id || undefined, sql, actions }, stop.signal).then(tell, (problem: Error) => {
       if (!stop.signal.aborted) tell(({ from }) => ({ from, warnings: [], mistake: explain(problem) }));
     }), 400);
     return () => {
       stop.abort();
       clearTimeout(timer);
     };
-  }, [sql]);
+  }, [id, sql, JSON.stringify(actions)]);
   return checked;
 }
 

@@ -1,8 +1,10 @@
 // The approval of a job by a second person, and the rule that demands it.
 
 import type { ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
 import { call, path, withQuery } from "../api";
-import { Dialog } from "../parts/Dialog";
+import { Choice, Dialog, FieldInput, read, STAY_OPEN, type Entered, type Field } from "../parts/Dialog";
+import { Failure } from "../parts/Notice";
 import { useTenantField } from "../parts/tenantField";
 import { isUser } from "../session";
 import { t } from "../texts";
@@ -47,22 +49,35 @@ export function ApproveButton({ of: job, done, children }: {
   );
 }
 
-function RuleDialog({ of, done, close }: {
+const ruleText = (rule: ApprovalRule) => `${rule.effective_max_devices === null ? t("approval.off")
+  : t("approval.on", { n: rule.effective_max_devices })} ${proposalText(rule)}`;
+
+function RuleDialog({ of: own, done, close }: {
   of: ApprovalRule; done: () => void; close: () => void;
 }) {
-  const tenantField = useTenantField();
+  const [tenants] = useTenantField();
+  const [namespace, choose] = useState(own.namespace);
+  const at = withQuery("job_approval", { namespace });
+  const { value = own, error, replace } = useAnswer<ApprovalRule>(at);
+  const rule = value.namespace === namespace ? value : undefined;
+  const limit: Field = { name: "max_devices", label: "approval.limit", kind: "number", optional: true,
+    value: `${rule?.max_devices ?? ""}`, help: "approval.limit_help" };
+  const save = async (_: Entered, form: HTMLFormElement) => {
+    if (!rule) return STAY_OPEN;
+    const { max_devices } = read(form, [limit]);
+    const saved = await call<ApprovalRule>("PUT", at, { max_devices: max_devices === "" ? null : Number(max_devices) });
+    replace(saved);
+    done();
+    // The page shows only the caller's own rule.
+    return saved.namespace !== own.namespace && saved.proposal ? STAY_OPEN : undefined;
+  };
   return (
-    <Dialog title={t("approval.rule")} button={t("act.keep")} close={close}
-      fields={[{ name: "max_devices", label: "approval.limit", kind: "number", optional: true,
-        value: `${of.max_devices ?? ""}`, help: "approval.limit_help" }, ...tenantField]}
-      act={async (entered) => {
-        const rule = await call<ApprovalRule>(
-          "PUT", withQuery("job_approval", { namespace: entered.namespace || undefined }),
-          { max_devices: entered.max_devices === "" ? null : Number(entered.max_devices) });
-        done();
-        // The page shows only the caller's own rule.
-        if (rule.namespace !== of.namespace && rule.proposal) throw new Error(proposalText(rule));
-      }} />
+    <Dialog title={t("approval.rule")} button={t("act.keep")} close={close} act={save}>
+      {tenants?.options && <Choice label="tenant.name" value={namespace} options={tenants.options} choose={choose} />}
+      {error && <Failure error={error} />}
+      <p class={rule?.proposal ? "notice" : ""} role="status">{rule ? ruleText(rule) : !error && t("wait")}</p>
+      {rule && <FieldInput key={namespace} field={limit} />}
+    </Dialog>
   );
 }
 
@@ -76,10 +91,9 @@ function proposalText({ proposal }: ApprovalRule): string {
 export function ApprovalRuleLine() {
   const { value: rule, again } = useAnswer<ApprovalRule>("job_approval", 10_000);
   if (!rule) return null;
-  const limit = rule.effective_max_devices;
   return (
     <p class={rule.proposal ? "notice" : "lead"}>
-      {limit === null ? t("approval.off") : t("approval.on", { n: limit })} {proposalText(rule)}{" "}
+      {ruleText(rule)}{" "}
       <DialogButton label="approval.rule" quiet
         dialog={(close) => <RuleDialog of={rule} done={again} close={close} />} />
     </p>

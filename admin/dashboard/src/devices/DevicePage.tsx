@@ -16,7 +16,7 @@ import { Executions } from "./Executions";
 import { Expiry } from "./Expiry";
 import { JobDialog } from "./JobDialog";
 import { DialogButton, Heading, Presence, Tabs, timeText } from "./parts";
-import { Receipts } from "./Receipts";
+import { Receipts, SendCommand } from "./Receipts";
 import { Shadow } from "./Shadow";
 import { Timeline } from "./Timeline";
 import type { Device } from "./types";
@@ -81,7 +81,7 @@ export function DevicePage() {
             {tab === "" && (seesPayloads() ? <Shadow device={name} /> : <Empty>{t("shadow.hidden")}</Empty>)}
             {tab === "timeline" && <Timeline device={name} />}
             {tab === "readings" && <DeviceReadings device={name} tenant={device.namespace ?? ""} />}
-            {tab === "commands" && <Receipts device={name} />}
+            {tab === "commands" && <><p><SendCommand device={name} /></p><Receipts device={name} /></>}
             {tab === "jobs" && <Executions of={path`devices/${name}/jobs`} by="job" />}
             {tab === "credentials" && <Credentials of={device} done={again} />}
           </div>

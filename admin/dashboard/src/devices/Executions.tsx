@@ -20,7 +20,8 @@ const tones: Record<string, Tone> = {
 /** Several tenants can have a job with one ID. */
 export const jobLink = (id: string, namespace = "") => link("job", id, { namespace });
 
-export const JobState = ({ of }: { of: Job }) => <State of={of.status} tone={tones[of.status] ?? "calm"} />;
+export const JobState = ({ of }: { of: Job }) => (
+  <><State of={of.status} tone={tones[of.status] ?? "calm"} />{of.paused && of.status !== "paused" && <> <State of="paused" tone="warn" /></>}</>);
 
 /** @param total  includes the devices that have no execution yet */
 export function ProgressBar({ of, total = of.total }: { of: ExecutionCounts; total?: number }) {

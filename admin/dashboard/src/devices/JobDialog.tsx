@@ -6,11 +6,11 @@ import {
   Choice, Dialog, FieldInput, read, STAY_OPEN, type Entered, type Field,
 } from "../parts/Dialog";
 import { go, link } from "../route";
-import { t } from "../texts";
+import { count, t } from "../texts";
 import { useAnswer } from "../useAnswer";
 import { parseField } from "./json";
 import { DeviceSample } from "./JobPreview";
-import { ofFilters, ofFields, previewAll, type Filters } from "./jobTarget";
+import { ofFilters, ofFields, previewAll, withPilot, type Filters } from "./jobTarget";
 import { kindOptions, useKinds, useRemoval } from "./parts";
 import type { Job, Preview, StoredFile } from "./types";
 
@@ -66,6 +66,8 @@ function ReachNotice({ of }: { of: Preview }) {
         {t(of.meta.hasnext ? "job.counting" : "job.reach", { n: of.count })}{" "}
         {limit !== null && of.count + of.outside_stages > limit && t("approval.needed")}
       </p>
+      {of.stage_sizes && <p>{t("job.stage_sizes", { sizes: of.stage_sizes.map(count).join(" + ") })}</p>}
+      {!of.meta.hasnext && of.stage_sizes?.[0] === 0 && <p class="notice bad">{t("job.first_empty")}</p>}
       <DeviceSample of={of} />
     </>
   );
@@ -84,6 +86,7 @@ export function JobDialog({ target = {}, file = "", owner, filters, setsDesired,
   const files = useAnswer<Page<StoredFile>>("files?limit=1000").value?.data.map((x) => x.name) ?? [];
   const [chosen, choose] = useState(file);
   const [reach, showReach] = useState<Reach>();
+  const [isRaised, tellRaised] = useState(false);
   const removal = useRemoval();
   // The preset kind is an option from the start. Otherwise a quick save would target all kinds.
   const kindNames = [...new Set(["", target.kind ?? "", ...kindOptions(kinds).map(([name]) => name)])];
@@ -113,7 +116,7 @@ export function JobDialog({ target = {}, file = "", owner, filters, setsDesired,
     value: setsDesired ? "" : documentFor(chosen, renews), placeholder: '{"volume": 7}',
   };
   const isCounted = reach !== undefined && !reach.preview.meta.hasnext;
-  const create = async (_: Entered, form: HTMLFormElement) => {
+  const create = async (_: Entered, form: HTMLFormElement): Promise<unknown> => {
     const entered = read(form, [...fields, documentField]);
     const stages = stagesOf(entered);
     const definition = {
@@ -128,11 +131,15 @@ export function JobDialog({ target = {}, file = "", owner, filters, setsDesired,
     if (reach?.entered !== asked || !isCounted) {
       const found = filters ? await ofFilters(filters) : ofFields(
         `${entered.group}`, `${entered.kind}`, `${entered.where}`, wordsOf(entered.devices));
-      const ask = (cursor?: string) => call<Preview>("POST", withQuery("job_preview", { cursor }),
+      const ask = (cursor?: string) => call<Preview>("POST", withQuery("job_preview", { cursor, by_stage: stages.length > 1 || undefined }),
         { id: entered.id, namespace: owner || undefined, target: found, stages });
       const show = (preview: Preview) => showReach({ entered: asked, target: found, preview });
-      await previewAll(ask, show, removal);
-      return STAY_OPEN;
+      const counted = await previewAll(ask, show, removal);
+      const raised = linesOf(entered.first_groups).length === 0 && withPilot(wordsOf(entered.percentages).map(Number), counted);
+      if (!raised) return STAY_OPEN;
+      (form.elements.namedItem("percentages") as HTMLInputElement).value = raised.join(", ");
+      tellRaised(true);
+      return create(_, form);
     }
     const made = await call<Job>("POST", "jobs",
       { ...definition, namespace: owner || undefined, target: reach.target });
@@ -142,7 +149,10 @@ export function JobDialog({ target = {}, file = "", owner, filters, setsDesired,
     <Dialog title={t(setsDesired ? "job.add_desired" : "job.add")} wide danger={isCounted}
       button={t(isCounted ? "act.start" : "job.count")} close={close} act={create}>
       {filters && <p class="notice">{t("job.keeps_filters")}</p>}
-      <div class="pairs" onInput={() => showReach(undefined)}>
+      <div class="pairs" onInput={() => {
+        showReach(undefined);
+        tellRaised(false);
+      }}>
         {fields.map((field) => <FieldInput field={field} />)}
       </div>
       {!setsDesired && (
@@ -150,6 +160,7 @@ export function JobDialog({ target = {}, file = "", owner, filters, setsDesired,
           options={[...new Set(["", file, ...files])].map((x) => [x, x || t("job.no_file")])} />
       )}
       <FieldInput key={chosen} field={documentField} />
+      {reach && isRaised && <p>{t("job.first_raised")}</p>}
       {reach && <ReachNotice of={reach.preview} />}
     </Dialog>
   );

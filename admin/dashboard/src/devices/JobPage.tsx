@@ -1,6 +1,6 @@
 // One job: its progress by stage, and the executions with each status.
 
-import { call, CallError, path, withQuery } from "../api";
+import { call, CallError, path, send, withQuery } from "../api";
 import { serverText } from "../messages";
 import { Act } from "../parts/Dialog";
 import { Amount, Empty, Failure } from "../parts/Notice";
@@ -12,8 +12,9 @@ import { useAnswer } from "../useAnswer";
 import { approvalText, ApproveButton } from "./Approval";
 import { Executions, failedIn, failures, JobState, ProgressBar } from "./Executions";
 import { RolloutDialog } from "./JobDialog";
-import { TargetDevices } from "./JobPreview";
+import { TargetDevices, useStageSizes } from "./JobPreview";
 import { JobProgress } from "./JobProgress";
+import { parseLongIntegers } from "./json";
 import { DialogButton, Heading, Tabs, timeText } from "./parts";
 import { Difference, Roster } from "./Review";
 import { executionStatuses, type Job } from "./types";
@@ -44,9 +45,9 @@ function JobButtons({ of: x, done }: { of: Job; done: () => void }) {
         <Act key="reject" label="approval.reject" title={x.id} text={t("approval.reject_help")}
           act={() => call("POST", at("/reject"))} done={done} />
       )}
-      {x.status !== "paused"
+      {!x.paused
         ? <Act key="pause" label="act.pause" title={x.id} text={t("job.pause_help")} act={() => call("POST", at("/pause"))} done={done} />
-        : <Act key="resume" label="act.go_on" title={x.id} act={() => call("POST", at("/resume"))} done={done} />}
+        : x.status === "paused" && <Act key="resume" label="act.go_on" title={x.id} act={() => call("POST", at("/resume"))} done={done} />}
       {x.stage < x.stages.length && (
         <Act key={`advance ${x.stage}`} label="job.advance" title={t("job.advance_ask", { n: x.stage + 1 })}
           text={x.approval && x.approval.status !== "exempt" && t("approval.advance_help")}
@@ -61,14 +62,15 @@ function JobButtons({ of: x, done }: { of: Job; done: () => void }) {
 }
 
 function Stages({ of: job }: { of: Job }) {
-  const rows = job.stages.map((stage, index) => ({ ...stage, number: index + 1 }));
+  const sizes = useStageSizes(job);
+  const rows = job.stages.map((stage, index) => ({ ...stage, number: index + 1, size: sizes[index] }));
   return (
     <Table id={(x) => `${x.number}`} label="job.stage" rows={rows}
       tone={(x) => (x.number === job.stage && job.status === "aborted" ? "bad" : undefined)} columns={[
         { title: "job.stage", kind: "wide", cell: (x) => (
           <><b>{x.number}</b> <span class="name">{x.groups?.join(", ") ?? t("job.up_to", { n: x.percent ?? 100 })}</span></>) },
-        { title: "drain.progress", cell: (x) => (x.number > job.stage ? <span class="zero">{t("job.not_started")}</span> : <ProgressBar of={x.counts} />) },
-        { title: "devices.title", kind: "number", cell: (x) => count(x.counts.total) },
+        { title: "drain.progress", cell: (x) => (x.number > job.stage ? <span class="zero">{t("job.not_started")}</span> : <ProgressBar of={x.counts} total={x.size} />) },
+        { title: "devices.title", kind: "number", cell: (x) => (x.size === undefined ? `≥ ${count(x.counts.total)}` : count(x.size)) },
         { title: "counter.queuing", kind: "number", cell: (x) => count(x.counts.queued) },
         { title: "job.in_progress", kind: "number", cell: (x) => count(x.counts.in_progress) },
         { title: "job.succeeded", kind: "number", cell: (x) => count(x.counts.succeeded) },
@@ -127,7 +129,9 @@ function JobExecutions({ of: { id, namespace, counts } }: { of: Job }) {
 
 export function JobPage() {
   const { subject: id, query } = route.use();
-  const { value: job, error, again } = useAnswer<Job>(withQuery(path`jobs/${id}`, { namespace: query.namespace }), 2_000);
+  const at = withQuery(path`jobs/${id}`, { namespace: query.namespace });
+  const { value: job, error, again } = useAnswer(at, 2_000,
+    async (signal) => parseLongIntegers(await (await send("GET", at, undefined, signal)).text()) as Job);
   return (
     <>
       <Heading list="jobs" name={id} state={job && <JobState of={job} />}>{job && <JobButtons of={job} done={again} />}</Heading>
@@ -140,6 +144,7 @@ export function JobPage() {
           {job.status !== "aborted" && (approvalText(job) ?? job.reason) && (
             <p class="notice" role="status">{approvalText(job) ?? serverText(job.reason)}</p>
           )}
+          {job.paused && <p class="notice" role="status">{t(job.status === "paused" ? "job.paused" : "job.paused_waiting")}</p>}
           {job.counts_incomplete && <p class="notice" role="status">{t("job.counts_incomplete")}</p>}
           {job.approval?.leaves_out_others && <p class="lead">{t("approval.leaves_out")}</p>}
           <Difference of={job} />

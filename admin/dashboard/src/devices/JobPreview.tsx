@@ -4,6 +4,7 @@ import { useEffect, useState } from "preact/hooks";
 import { call, path, withQuery } from "../api";
 import { Failure } from "../parts/Notice";
 import { t } from "../texts";
+import { useAnswer } from "../useAnswer";
 import { previewAll } from "./jobTarget";
 import { useRemoval } from "./parts";
 import type { Job, Preview } from "./types";
@@ -35,6 +36,19 @@ function CurrentDevices({ of: { id, namespace } }: { of: Job }) {
       <DeviceSample of={preview} />
     </>
   );
+}
+
+/** The devices of each stage; undefined while they are being counted.
+ * A stage's counts lack the devices that it has not queued yet. */
+export function useStageSizes({ id, namespace, status, target, stage, stages }: Job): (number | undefined)[] {
+  const isKnown = status === "completed" || stages.every((x) => x.devices !== undefined);
+  const to = withQuery(path`jobs/${id}/preview`, { namespace, limit: 1, by_stage: stages.length > 1 || Boolean(target.where) });
+  const { value } = useAnswer(isKnown ? undefined : `${to} ${stage}`, 0, (signal) => previewAll(
+    (cursor) => call<Preview>("GET", withQuery(to, { cursor }), undefined, signal), () => undefined, signal));
+  return stages.map(({ devices, counts }, i) => {
+    const size = status === "completed" ? counts.total : devices ?? value?.stage_sizes?.[i] ?? value?.count;
+    return size === undefined ? undefined : Math.max(size, counts.total);
+  });
 }
 
 /** A search is costly, so it begins when the section is opened. */

@@ -16,13 +16,14 @@ function inTurn(to: string, signal: AbortSignal): Promise<Preview> {
 }
 
 /** Such as "108 / 240". While the target is not counted in full, it is "108 / ≥ 124". */
-export function JobProgress({ of: { id, namespace, status, approval, counts, ended_at } }: { of: Job }) {
+export function JobProgress({ of: { id, namespace, status, target, approval, counts, ended_at } }: { of: Job }) {
   const certain = status === "completed" ? counts.total
     : approval?.roster ? (approval.devices ?? 0) - (approval.spare_devices ?? 0) : undefined;
-  const to = withQuery(path`jobs/${id}/preview`, { namespace, limit: 1 });
+  const to = withQuery(path`jobs/${id}/preview`, { namespace, limit: 1, by_stage: target.where && true });
   const { value } = useAnswer<Preview>(certain === undefined ? to : undefined, ended_at ? 0 : 60_000,
     (signal) => inTurn(to, signal));
-  const total = Math.max(counts.total, certain ?? value?.count ?? 0);
+  // A device that has done the job may no longer meet its condition, but it stays in its stage.
+  const total = Math.max(counts.total, certain ?? value?.stage_sizes?.reduce((a, b) => a + b) ?? value?.count ?? 0);
   const isLeast = certain === undefined && value?.meta.hasnext !== false;
   return <>{count(counts.succeeded)} / {isLeast && "≥ "}{count(total)} <ProgressBar of={counts} total={total} /></>;
 }

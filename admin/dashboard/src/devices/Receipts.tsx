@@ -1,7 +1,8 @@
 // The commands with a receipt that were sent to one device, the newest first.
 
-import { withQuery } from "../api";
-import { State, type Tone } from "../parts/Notice";
+import { call, withQuery } from "../api";
+import { Act, type Entered } from "../parts/Dialog";
+import { say, State, type Tone } from "../parts/Notice";
 import type { RowOf } from "../replies";
 import { known, t } from "../texts";
 import { CursorList } from "./CursorList";
@@ -12,6 +13,18 @@ type Receipt = RowOf<"GET /receipts">;
 const tones: Record<string, Tone> = { acknowledged: "good", expired: "bad", discarded: "bad" };
 
 export const receiptReason = (reason?: string): string => (reason ? known(`receipt_reason.${reason}`) ?? reason : "");
+
+export function SendCommand({ device }: { device: string }) {
+  const send = ({ topic, payload, expiry }: Entered) => call("POST", "publish", {
+    topic, payload, qos: 1, receipt_for: device,
+    properties: expiry ? { message_expiry_interval: Number(expiry) } : undefined });
+  return (
+    <Act label="receipt.send" text={t("receipt.send_help")} act={send} done={() => say(t("tool.published"))} fields={[
+      { name: "topic", label: "message.topic", placeholder: `devices/${device}/commands` },
+      { name: "payload", label: "message.payload", kind: "area", optional: true },
+      { name: "expiry", label: "receipt.expiry", kind: "number", optional: true }]} />
+  );
+}
 
 export function Receipts({ device }: { device: string }) {
   return (

@@ -37,17 +37,28 @@ export function ofFields(group: string, kind: string, where: string,
   };
 }
 
+/** A small job's first percentage may select no device, and the job would then wait for nobody.
+ * @returns percentages whose first stage has a device, or undefined if these have one. */
+export function withPilot(percentages: number[], { count, stage_sizes, least_percent = 100 }: Preview): number[] | undefined {
+  const first = Math.ceil(least_percent);
+  return count > 0 && stage_sizes?.[0] === 0 && first > (percentages[0] ?? 100)
+    ? [first, ...percentages.filter((x) => x > first)] : undefined;
+}
+
 /** Adds up the answers of a preview, each of which covers about a second of searching.
  * @param show  gets the sum so far, whose `meta.hasnext` is false at the end */
 export async function previewAll(ask: (cursor?: string) => Promise<Preview>,
-  show: (sum: Preview) => void, removal: AbortSignal): Promise<void> {
+  show: (sum: Preview) => void, removal: AbortSignal): Promise<Preview> {
   let sum = await ask();
   show(sum);
   while (sum.meta.hasnext && !removal.aborted) {
     const page = await ask(sum.meta.cursor);
     const data = [...sum.data, ...page.data].slice(0, page.meta.limit);
     const outside_stages = sum.outside_stages + page.outside_stages;
-    sum = { ...page, count: sum.count + page.count, outside_stages, data };
+    const stage_sizes = sum.stage_sizes?.map((size, i) => size + (page.stage_sizes?.[i] ?? 0));
+    const least_percent = Math.min(sum.least_percent ?? 100, page.least_percent ?? 100);
+    sum = { ...page, count: sum.count + page.count, outside_stages, stage_sizes, least_percent, data };
     show(sum);
   }
+  return sum;
 }

@@ -14,6 +14,13 @@ export function parseExact(text: string): unknown {
       ? raw.rawJSON?.(context.source) ?? value : value));
 }
 
+/** Keeps only the integers that a number cannot hold, so that all others can be calculated with. */
+export function parseLongIntegers(text: string): unknown {
+  return JSON.parse(text, (_key, value: unknown, context?: { source?: string }) => (
+    typeof value === "number" && !Number.isSafeInteger(value) && context?.source && /^-?\d+$/.test(context.source)
+      ? raw.rawJSON?.(context.source) ?? value : value));
+}
+
 /** Reads a field of a form. @throws an error that names the field. */
 export function parseField(label: TextKey, text: string): unknown {
   try {

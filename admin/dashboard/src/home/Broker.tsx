@@ -5,11 +5,11 @@ import { useRef } from "preact/hooks";
 import { call, path } from "../api";
 import { rates } from "../pages/Overview";
 import { Chart } from "../parts/Chart";
-import { Badge, Empty } from "../parts/Notice";
+import { Badge, Empty, type Tone } from "../parts/Notice";
 import { Facts } from "../parts/Table";
 import type { Reply } from "../replies";
 import { link } from "../route";
-import { count, t } from "../texts";
+import { count, t, type TextKey } from "../texts";
 import type { Sample } from "../types";
 import { useAnswer } from "../useAnswer";
 import { Panel, POLL_MS } from "./Panel";
@@ -63,6 +63,12 @@ export function TenantTraffic({ tenant }: { tenant: string }) {
 export function Health() {
   const answer = useAnswer<Reply<"GET /cluster">>("cluster", 5_000);
   const status = answer.value?.status;
+  const drains = useAnswer<Reply<"GET /cluster/drain">>(status && "cluster/drain", 5_000).value?.nodes;
+  const stateOf = ({ node, up }: { node: string; up: boolean }): [TextKey, Tone] => {
+    const drain = drains?.find((x) => x.node === node && x.process === "drain");
+    return !up ? ["state.down", "bad"] : drain?.active ? ["state.draining", "warn"]
+      : drain?.state === "drained" ? ["state.drained", "warn"] : ["state.running", "good"];
+  };
   return (
     <Panel title="nodes.title" to={link("nodes")} of={answer}>
       {answer.value && !status && <Empty>{t("home.single")}</Empty>}
@@ -75,9 +81,7 @@ export function Health() {
           <span class="states">
             {status.nodes.map((x) => (
               <a key={x.node} href={link("node", x.node)}>
-                <Badge tone={x.up ? "good" : "bad"}>
-                  {x.node} · {t(x.up ? "state.running" : "state.down")}
-                </Badge>
+                <Badge tone={stateOf(x)[1]}>{x.node} · {t(stateOf(x)[0])}</Badge>
               </a>
             ))}
           </span>

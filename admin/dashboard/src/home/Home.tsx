@@ -13,7 +13,7 @@ import { Health, TenantHealth, TenantTraffic, Traffic } from "./Broker";
 import { Branches, Counts, DarkOutlets, MissingDevices, type Summary } from "./Fleet";
 import { Move } from "./Move";
 import { isWithheld, Panel, POLL_MS } from "./Panel";
-import { Backlogs, RunningJobs } from "./Work";
+import { Backlogs, JobNotices, RunningJobs } from "./Work";
 
 const ROWS_MAX = 5;
 
@@ -43,6 +43,9 @@ export function Home() {
   return (
     <>
       {!tenant && <Problems />}
+      {/* The head office has alarms for these. */}
+      {tenant && fleet && <><JobNotices status="aborted" /><JobNotices status="awaiting_approval" /></>}
+      {fleet && <JobNotices status="paused" />}
       {error && !isWithheld(error) && <Failure error={error} again={again} />}
       {fleet && <Counts of={fleet} />}
       {value && !fleet && <p class="lead"><a href={link("devices")}>{t("home.no_devices")}</a></p>}

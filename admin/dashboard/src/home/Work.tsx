@@ -14,6 +14,22 @@ import { More, Panel, POLL_MS } from "./Panel";
 
 const ROWS_MAX = 5;
 
+/** The jobs with one status that need somebody. An aborted job does until its alarm is cleared. */
+export function JobNotices({ status }: { status: "awaiting_approval" | "paused" | "aborted" }) {
+  const { value } = useAnswer<Reply<"GET /jobs">>(`jobs?status=${status}&limit=100`, POLL_MS);
+  const jobs = value?.data.filter((x) => status !== "aborted" || x.alarm) ?? [];
+  return (
+    <>
+      {jobs.slice(0, ROWS_MAX).map((x) => (
+        <p class={status === "aborted" ? "notice bad" : "notice"} role="status" key={`${x.namespace} ${x.id}`}>
+          <a href={jobLink(x.id, x.namespace)}>{t(`home.job.${status}`, { name: x.id })}</a>
+        </p>
+      ))}
+      <More total={jobs.length} shown={ROWS_MAX} />
+    </>
+  );
+}
+
 export function RunningJobs() {
   const answer = useAnswer<Reply<"GET /jobs">>(`jobs?status=running&limit=${ROWS_MAX}`, POLL_MS);
   const jobs = answer.value?.data;

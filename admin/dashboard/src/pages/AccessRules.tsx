@@ -4,6 +4,7 @@ import { useState } from "preact/hooks";
 import { call, CallError, path } from "../api";
 import { Act, type Entered } from "../parts/Dialog";
 import { Filters, List } from "../parts/List";
+import { NoMatch } from "../parts/NoMatch";
 import { Empty, explain, Failure, say, State } from "../parts/Notice";
 import type { Narrow, Reply, RowOf } from "../replies";
 import { refine, route } from "../route";
@@ -27,6 +28,13 @@ const choices = () => ruleFields.map(({ name, label, words }) => ({
 const ruleOf = ({ topic, permission, action }: Entered): Rule => ({
   topic: `${topic}`, permission: permission as Rule["permission"], action: action as Rule["action"] });
 
+function conditionsOf({ qos, retain }: Rule): string[] {
+  const levels = [qos ?? []].flat();
+  return [
+    ...levels.length > 0 && levels.length < 3 ? [t("rule.only_qos", { levels: levels.join(", ") })] : [],
+    ...retain === undefined || retain === "all" ? [] : [t(`${retain}` === "true" ? "rule.only_retained" : "rule.only_unretained")]];
+}
+
 /** @param put  stores all of them, in another order or without one */
 function Rules_({ of, put }: { of: Rule[]; put: (next: Rule[]) => Promise<unknown> }) {
   const raise = (index: number) => {
@@ -40,6 +48,7 @@ function Rules_({ of, put }: { of: Rule[]; put: (next: Rule[]) => Promise<unknow
         <li key={JSON.stringify(rule)}>
           <State of={rule.permission} tone={rule.permission === "allow" ? "good" : "bad"} />{" "}
           {known(`rule.${rule.action}`) ?? rule.action} <code>{rule.topic}</code>{" "}
+          {conditionsOf(rule).map((text) => <small>{text} </small>)}
           {index > 0 && mayChange() && (
             <button type="button" class="quiet" title={t("rule.up")} aria-label={t("rule.up")} onClick={() => raise(index)}>↑</button>
           )}
@@ -112,6 +121,7 @@ export function AccessRules() {
         ))}
       </div>
       {kind === "all" ? <OfAll /> : <OfNames kind={kind} turn={turn} again={again} />}
+      <NoMatch />
     </>
   );
 }

@@ -4,11 +4,12 @@ import { call, CallError, path, withQuery, type Page } from "../api";
 import { serverText } from "../messages";
 import { Act } from "../parts/Dialog";
 import { Badge, Empty, Failure, say, State } from "../parts/Notice";
+import { Payload } from "../parts/Payload";
 import { Facts, pairLines, Table } from "../parts/Table";
 import type { Reply, RowOf } from "../replies";
 import { banFields, banOf } from "./Bans";
 import { Trace } from "./Trace";
-import { payloadText } from "../payload";
+import { denialText } from "./Troubles";
 import { ownTenant, seesPayloads } from "../session";
 import { go, link, refine, route } from "../route";
 import { bytes, clock, duration, known, moment, t, type TextKey } from "../texts";
@@ -88,19 +89,23 @@ function Subscriptions({ id }: { id: string }) {
   );
 }
 
+const MESSAGES_MAX = 100;
+const PAYLOAD_BYTES_MAX = 4_096;
+
 function Messages({ id, kind }: { id: string; kind: "mqueue_messages" | "inflight_messages" }) {
   const { value, error, again } = useAnswer<Reply<"GET /clients/{clientid}/mqueue_messages">>(
-    `${path`clients/${id}/`}${kind}?limit=100${seesPayloads() ? "&payload=base64&max_payload_bytes=200" : ""}`, 5_000);
+    `${path`clients/${id}/`}${kind}?limit=${MESSAGES_MAX}${seesPayloads() ? `&payload=base64&max_payload_bytes=${PAYLOAD_BYTES_MAX}` : ""}`, 5_000);
   return (
     <>
       {error && <Failure error={error} again={again} />}
       {value?.data.length === 0 && <Empty>{t("message.none")}</Empty>}
       {value && value.data.length > 0 && <Table<RowOf<"GET /clients/{clientid}/mqueue_messages">> id={(x) => x.msgid} label="client.queued" rows={value.data} columns={[
         { title: "message.topic", cell: (x) => <code>{x.topic}</code> },
-        seesPayloads() && { title: "message.payload", kind: "wide", cell: (x) => <code class="payload">{payloadText(x.payload ?? "")}</code> },
+        seesPayloads() && { title: "message.payload", kind: "wide", cell: (x) => <Payload of={x.payload} limit={PAYLOAD_BYTES_MAX} /> },
         { title: "message.qos", kind: "number", cell: (x) => x.qos },
         { title: "message.at", cell: (x) => clock(x.publish_at) },
       ]} />}
+      {value?.data.length === MESSAGES_MAX && <p class="count">{t("message.first", { n: MESSAGES_MAX })}</p>}
     </>
   );
 }
@@ -132,6 +137,20 @@ function Refusals({ id }: { id: string }) {
   );
 }
 
+/** What the ACL has denied the client of late. */
+function Denials({ id }: { id: string }) {
+  const { value } = useAnswer<Reply<"GET /clients/{clientid}/denials">>(path`clients/${id}/denials`, 5_000);
+  return (
+    <>
+      {value?.data.map((x) => (
+        <p class="notice" role="status" key={x.node}>
+          {denialText(x)} {t("client.denied", { n: x.count, at: at(x.refused_at) ?? "", node: x.node })}
+        </p>
+      ))}
+    </>
+  );
+}
+
 /** Of clients that are connected, away and not known. */
 const tabs: [tab: string, title: TextKey, at: string][] = [
   ["", "client.subscriptions", "connected away"], ["queue", "client.queued", "connected away"],
@@ -156,6 +175,8 @@ export function ClientPage() {
         <h1><a href={link("clients")}>{t("clients.title")}</a> <span class="name">{id}</span></h1>
         {x && <State of={x.connected ? "connected" : "disconnected"} tone={x.connected ? "good" : "calm"} />}
         <span class="actions">
+          {x?.connected && <Act label="client.disconnect" title={t("client.disconnect_ask", { id })} text={t("client.disconnect_help")}
+            impact={["clients disconnect", { id }]} act={() => call("POST", path`clients/${id}/disconnect`)} done={again} />}
           {x && <Act label="client.kick" danger title={t("client.kick_ask", { id })} text={t("client.kick_help")}
             impact={["clients disconnect", { id, discard: true }]} act={() => call("DELETE", path`clients/${id}`)} done={() => {
               say(t("client.kicked", { id }));
@@ -171,7 +192,7 @@ export function ClientPage() {
         </span>
       </div>
       {bans.value?.data.map((ban) => <Banned of={ban} done={changed} />)}
-      {!ownTenant() && <Refusals id={id} />}
+      {!ownTenant() && <><Refusals id={id} /><Denials id={id} /></>}
       {gone && <Empty>{t("client.gone")}</Empty>}
       {error && !gone && <Failure error={error} again={again} />}
       {x && <Session of={x} />}

@@ -51,7 +51,7 @@ function Editor({ of: rule, save }: { of?: DataRule; save: (change: Change) => P
   const saved = rule ?? blank;
   const draft = { ...saved, ...edits };
   const fixed = !mayChange() || rule?.from_file === true;
-  const checked = useChecked(draft.sql, rule, mayChange());
+  const checked = useChecked(draft, rule, mayChange());
   const edit = (more: Partial<Draft>) => setEdits((before) => ({ ...before, ...more }));
   const submit = () => {
     work(true);

@@ -5,8 +5,8 @@ import type { DeadLetter, DeadLetterQueue, DeadLetterQueues } from "../data/type
 import { serverText } from "../messages";
 import { Act } from "../parts/Dialog";
 import { Amount, Empty, Failure, say } from "../parts/Notice";
+import { Payload } from "../parts/Payload";
 import { Table } from "../parts/Table";
-import { payloadText } from "../payload";
 import type { Reply } from "../replies";
 import { link, refine, route } from "../route";
 import { seesPayloads } from "../session";
@@ -64,14 +64,6 @@ function Queues() {
   );
 }
 
-/** A page of the list stays small even if the payloads are large. */
-const shownPayloadLength = 400;
-
-function shownPayload({ payload = "", payload_encoding: encoding }: DeadLetter): string {
-  const start = payload.slice(0, shownPayloadLength);
-  return (encoding === "base64" ? payloadText(start) : start) + (start === payload ? "" : "…");
-}
-
 function Letters({ queue, after }: { queue: string; after?: string }) {
   const { value, error, again } = useAnswer<Reply<"GET /dead_letters/{queue}">>(
     withQuery(path`dead_letters/${queue}`, { after, limit: 50 }), 5_000);
@@ -84,8 +76,10 @@ function Letters({ queue, after }: { queue: string; after?: string }) {
       {value && value.data.length > 0 && <Table<DeadLetter> id={(x) => `${x.id}`} label="dead.title" rows={value.data} columns={[
         { title: "dead.failed_at", cell: (x) => clock(Date.parse(x.failed_at)) },
         { title: "message.topic", cell: (x) => <code>{x.topic}</code> },
+        { title: "client.id", cell: (x) => x.clientid && <a class="name" href={link("client", x.clientid)}>{x.clientid}</a> },
+        value.data.some((x) => x.rule) && { title: "dead.rule", cell: (x) => x.rule && <a class="name" href={link("data-rule", x.rule)}>{x.rule}</a> },
         seesPayloads() && { title: "ban.reason", kind: "wide", cell: (x) => serverText(x.reason) },
-        seesPayloads() && { title: "message.payload", kind: "wide", cell: (x) => <code class="payload">{shownPayload(x)}</code> },
+        seesPayloads() && { title: "message.payload", kind: "wide", cell: (x) => <Payload of={x.payload} encoding={x.payload_encoding} /> },
       ]} />}
       {value && (after || value.meta.hasnext) && (
         <nav class="pages" aria-label={t("page.label")}>

@@ -5,6 +5,7 @@ import { call, path } from "../api";
 import { ResourceDialog } from "../data/ResourceDialog";
 import { Counted, Status } from "../data/Status";
 import { idOf, type Kind, type Resource } from "../data/types";
+import { serverText } from "../messages";
 import { Act } from "../parts/Dialog";
 import { List } from "../parts/List";
 import { link } from "../route";
@@ -48,7 +49,8 @@ export function Resources({ kind }: { kind: Kind }) {
           { title: "setting.name", kind: "wide", cell: (x) => (
             <><span class="name">{kind === "sources" && "$bridges/"}{idOf(x)}</span><small class="why">{x.description}</small></>) },
           kind !== "connectors" && { title: "resource.connector", minor: true, cell: (x) => <a href={link("connectors")}>{x.connector}</a> },
-          { title: "resource.state", cell: (x) => <Status of={x} /> },
+          { title: "resource.state", cell: (x) => (
+            <><Status of={x} />{x.warnings?.map((text) => <small class="why warning">{serverText(text)}</small>)}</>) },
           kind !== "connectors" && { title: "resource.messages", cell: (x) => <Counted kind={kind} id={idOf(x)} /> },
           { title: "resource.used_by", minor: true, cell: (x) => (kind === "connectors"
             ? (["actions", "sources"] as const).flatMap((page) => (x[page] ?? []).map((name) => <><a href={link(page)}>{name}</a> </>))

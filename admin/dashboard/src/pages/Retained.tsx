@@ -2,26 +2,11 @@ import { useState } from "preact/hooks";
 import { call, path } from "../api";
 import { Act } from "../parts/Dialog";
 import { List } from "../parts/List";
-import { Failure } from "../parts/Notice";
-import { payloadText } from "../payload";
-import type { Reply } from "../replies";
+import { PayloadOnRequest } from "../parts/Payload";
 import { route } from "../route";
 import { seesPayloads } from "../session";
 import { bytes, clock, moment, t } from "../texts";
 import type { RetainedMessage } from "../types";
-import { useAnswer } from "../useAnswer";
-
-function Payload({ topic }: { topic: string }) {
-  const { value, error } = useAnswer<Reply<"GET /mqtt/retainer/message/{topic}">>(path`mqtt/retainer/message/${topic}`);
-  if (error) return <Failure error={error} />;
-  return <code class="payload">{value ? payloadText(value.payload ?? "") : "…"}</code>;
-}
-
-function Show({ topic }: { topic: string }) {
-  const [open, show] = useState(false);
-  return open ? <Payload topic={topic} />
-    : <button type="button" class="quiet" onClick={() => show(true)}>{t("retained.show")}</button>;
-}
 
 export function Retained() {
   const [turn, next] = useState(0);
@@ -34,7 +19,8 @@ export function Retained() {
       )}
       filters={[{ name: "topic", label: "retained.filter" }]} columns={[
         { title: "message.topic", kind: "wide", cell: (x) => <code>{x.topic}</code> },
-        seesPayloads() && { title: "message.payload", kind: "wide", cell: (x) => <Show key={x.topic} topic={x.topic} /> },
+        seesPayloads() && { title: "message.payload", kind: "wide", cell: (x) => (
+          <PayloadOnRequest from={path`mqtt/retainer/message/${x.topic}`} version={`${x.publish_at} ${x.payload_size}`} />) },
         { title: "message.qos", kind: "number", minor: true, cell: (x) => x.qos },
         { title: "message.size", kind: "number", minor: true, cell: (x) => (x.payload_size === undefined ? "" : bytes(x.payload_size)) },
         { title: "message.at", minor: true, cell: (x) => {

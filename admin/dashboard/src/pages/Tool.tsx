@@ -5,7 +5,7 @@ import { call, follow, withQuery } from "../api";
 import { FieldInput, read, type Field } from "../parts/Dialog";
 import { useLines } from "../parts/Lines";
 import { Empty, Failure } from "../parts/Notice";
-import { payloadText } from "../payload";
+import { Payload } from "../parts/Payload";
 import type { Reply } from "../replies";
 import { mayChange, seesPayloads, session } from "../session";
 import { clock, moment, t, type TextKey } from "../texts";
@@ -16,6 +16,7 @@ const message: Field[] = [
   { name: "payload", label: "message.payload", kind: "area", optional: true },
   { name: "qos", label: "message.qos", options: levels, value: "1" },
   { name: "retain", label: "message.retain", kind: "check" },
+  { name: "receipt_for", label: "tool.receipt_for", optional: true, help: "tool.receipt_help" },
 ];
 const subscription: Field[] = [
   { name: "topic", label: "subscription.filter", placeholder: "plant/#" },
@@ -27,12 +28,13 @@ function Publish() {
   const [error, fail] = useState<Error>();
   const submit = async (event: Event) => {
     event.preventDefault();
-    const { topic, payload, qos, retain } = read(event.currentTarget as HTMLFormElement, message);
+    const { topic, payload, qos, retain, receipt_for } = read(event.currentTarget as HTMLFormElement, message);
     tell(undefined);
     fail(undefined);
     try {
-      const answer = await call<Partial<Reply<"POST /publish">>>("POST", "publish", { topic, payload, qos: Number(qos), retain });
-      tell(answer?.id ? "tool.published" : "tool.nobody");
+      const answer = await call<Partial<Reply<"POST /publish">>>("POST", "publish",
+        { topic, payload, qos: Number(qos), retain, receipt_for: receipt_for || undefined });
+      tell(answer?.id && !("reason_code" in answer) ? "tool.published" : "tool.nobody");
     } catch (problem) {
       fail(problem as Error);
     }
@@ -84,11 +86,10 @@ function Subscribe() {
       <ol class="lines messages">
         {lines.map((x) => {
           const at = moment(x.at as string | undefined);
-          const payload = `${x.payload ?? ""}`;
           return (
-            <li>
+            <li key={x}>
               <time>{at === undefined ? "" : clock(at)}</time> <b>{`${x.topic}`}</b>{" "}
-              <span>{x.payload_encoding === "base64" ? payloadText(payload) : payload}</span>
+              <Payload of={`${x.payload ?? ""}`} encoding={`${x.payload_encoding}`} />
             </li>
           );
         })}

@@ -1,14 +1,11 @@
 // Topic filters that somebody subscribed to, and who gets the messages of a topic.
 
-import { withQuery, type Page } from "../api";
+import { withQuery } from "../api";
 import { Filters, List } from "../parts/List";
-import { Empty, Failure } from "../parts/Notice";
-import { Table } from "../parts/Table";
 import type { RowOf } from "../replies";
 import { link, refine, route } from "../route";
 import { t } from "../texts";
 import type { Subscription } from "../types";
-import { useAnswer } from "../useAnswer";
 
 type Route = RowOf<"GET /topics">;
 
@@ -17,19 +14,13 @@ const filter = (x: { topic: string }) => (
 );
 
 function Receivers({ asked }: { asked: Record<string, string> }) {
-  const { value, error, again } = useAnswer<Page<Subscription>>(
-    withQuery("subscriptions", { ...asked, limit: 100 }), 5_000);
   return (
-    <>
-      {error && <Failure error={error} again={again} />}
-      {value?.data.length === 0 && <Empty>{t("topics.nobody")}</Empty>}
-      {value && value.data.length > 0 && <Table<Subscription> id={(x) => `${x.clientid} ${x.topic}`} label="topics.receivers" rows={value.data} columns={[
-        { title: "client.id", kind: "wide", cell: (x) => <a class="name" href={link("client", x.clientid)}>{x.clientid}</a> },
-        { title: "subscription.filter", cell: (x) => <code>{x.topic}</code> },
-        { title: "message.qos", kind: "number", cell: (x) => x.qos },
-        { title: "client.node", minor: true, cell: (x) => x.node ?? "" },
-      ]} />}
-    </>
+    <List<Subscription> id={(x) => `${x.clientid} ${x.topic}`} of={withQuery("subscriptions", asked)} label="topics.receivers" none="topics.nobody" columns={[
+      { title: "client.id", kind: "wide", cell: (x) => <a class="name" href={link("client", x.clientid)}>{x.clientid}</a> },
+      { title: "subscription.filter", cell: (x) => <code>{x.topic}</code> },
+      { title: "message.qos", kind: "number", cell: (x) => x.qos },
+      { title: "client.node", minor: true, cell: (x) => x.node ?? "" },
+    ]} />
   );
 }
 

@@ -11,10 +11,19 @@ import type { Node } from "../types";
 
 type Part = Reply<"GET /trace/{name}/log">;
 
+const NAME_START = "page-";
+
+/** A browser that has crashed has left its trace behind, which has ended since. */
+async function deleteAbandoned(): Promise<void> {
+  const all = await call<Reply<"GET /trace">>("GET", "trace");
+  await Promise.allSettled(all.filter((x) => x.name.startsWith(NAME_START) && x.status === "stopped")
+    .map((x) => call("DELETE", path`trace/${x.name}`)));
+}
+
 /** Follows a client on all nodes, also on one that starts later.
  * @returns what ends it. */
 function trace(client: string, add: (...more: Line[]) => void, fail: (why: Error) => void): () => void {
-  const name = `page-${Date.now().toString(36)}`;
+  const name = NAME_START + Date.now().toString(36);
   const at = path`trace/${name}`;
   const positions = new Map<string, number>();
   let ended = false;
@@ -37,6 +46,7 @@ function trace(client: string, add: (...more: Line[]) => void, fail: (why: Error
     return [];
   };
   const follow = async () => {
+    await deleteAbandoned();
     await start();
     while (!ended) {
       const nodes = (await call<Node[]>("GET", "nodes").catch(unlessTransient)).filter((x) => x.node_status === "running");
@@ -46,8 +56,11 @@ function trace(client: string, add: (...more: Line[]) => void, fail: (why: Error
     }
   };
   let wake = () => {};
-  void follow().catch((problem) => ended || fail(problem as Error)).then(() => call("DELETE", at)).catch(() => undefined);
+  const remove = () => call("DELETE", at).catch(() => undefined);
+  void follow().catch((problem) => ended || fail(problem as Error)).then(remove);
+  addEventListener("pagehide", remove);
   return () => {
+    removeEventListener("pagehide", remove);
     ended = true;
     wake();
   };

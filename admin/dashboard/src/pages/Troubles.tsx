@@ -9,15 +9,24 @@ import { known, t } from "../texts";
 import type { Reason, Trouble } from "../types";
 import { useAnswer } from "../useAnswer";
 
-const tones: Record<string, Tone> = { drops: "bad", refused: "bad", login: "bad", backlog: "warn", slow: "warn", flapping: "warn" };
+const tones: Record<string, Tone> = { drops: "bad", refused: "bad", login: "bad", denied: "bad", backlog: "warn", slow: "warn", flapping: "warn" };
 
 const sentence = (text: string) => text.replace(/^\p{Ll}/u, (x) => x.toUpperCase()).replace(/[^.!?]$/, "$&.");
 
+/** Names the topic, and the rule, source or default that has denied it. */
+export function denialText({ action, topic = "", source, rule }: Pick<Reason, "action" | "topic" | "source" | "rule">): string {
+  const why = rule ? t("denial.by_rule", { rule: serverText(rule) })
+    : source === "no_match" ? t("denial.by_default") : source === "login" ? t("denial.by_login")
+      : source ? t("denial.by_source", { source }) : t("denial.by_broker");
+  return `${t(action === "publish" ? "denial.publish" : "denial.subscribe", { topic })} ${why}`;
+}
+
 /** The server says it in English, and with more detail; the dictionaries say it for others. */
 function words(of: Reason, connected: boolean): [text: string, advice: string] {
+  if (of.kind === "denied") return [denialText(of), t("trouble.denied.advice")];
   if (language.get() === "en" && of.text && of.kind !== "login") return [sentence(of.text), sentence(of.advice)];
   return [known(`trouble.${of.kind}.text`, { n: of.value, why: serverText(of.text) }) ?? of.text,
-    known(`trouble.${of.kind}.advice${connected ? "" : "_away"}`) ?? known(`trouble.${of.kind}.advice`) ?? of.advice];
+    known(`trouble.${of.kind}.advice_${of.cause ?? (connected ? "" : "away")}`) ?? known(`trouble.${of.kind}.advice`) ?? of.advice];
 }
 
 function One({ of }: { of: Trouble }) {

@@ -6,6 +6,7 @@ export { Audit } from "./Audit";
 export { Bans } from "./Bans";
 export { ClientPage } from "./Client";
 export { Clients } from "./Clients";
+export { Delayed } from "./Delayed";
 export { Groups } from "./Groups";
 export { Log } from "./Log";
 export { Retained } from "./Retained";

@@ -19,10 +19,10 @@ const menu: [TextKey, [page: string, title: TextKey, key: string][]][] = [
     ["alarms", "alarms.title", "a"]]],
   ["menu.now", [
     ["overview", "overview.title", "o"], ["tenant", "overview.title", "o"],
-    ["troubles", "troubles.title", "C"], ["log", "log.title", "l"]]],
+    ["troubles", "troubles.title", "C"], ["log", "log.title", "l"], ["traces", "traces.title", "T"]]],
   ["menu.traffic", [
     ["clients", "clients.title", "c"], ["topics", "topics.title", "t"],
-    ["retained", "retained.title", "r"], ["groups", "groups.title", "g"],
+    ["retained", "retained.title", "r"], ["delayed", "delayed.title", "y"], ["groups", "groups.title", "g"],
     ["streams", "streams.title", "S"], ["tool", "tool.title", "p"]]],
   ["menu.devices", [
     ["device-kinds", "kinds.title", "K"], ["files", "files.title", "F"]]],

@@ -2,12 +2,13 @@
 
 import { useMemo, useState } from "preact/hooks";
 import { withQuery, type Page } from "../api";
+import { Sheet } from "../csv";
 import { Chart } from "../parts/Chart";
 import { Choice } from "../parts/Dialog";
 import { Filters, type Filter } from "../parts/List";
 import { Empty, Failure } from "../parts/Notice";
+import { Payload } from "../parts/Payload";
 import { Table } from "../parts/Table";
-import { payloadText } from "../payload";
 import { link, refine, route } from "../route";
 import { seesPayloads } from "../session";
 import { language } from "../settings";
@@ -18,15 +19,15 @@ import { chartsOf } from "./series";
 
 const PERIODS_S = [60, 900, 3_600, 21_600, 86_400, 604_800];
 const PAGE_SIZE = 50;
-const PAYLOAD_LENGTH = 400;
 const TOPIC_FILTER: Filter = { name: "topic", label: "message.topic" };
 
-function shownPayload({ payload, payload_encoding: encoding }: StreamMessage): string {
-  const start = payload.slice(0, PAYLOAD_LENGTH);
-  return (encoding === "base64" ? payloadText(start) : start) + (start === payload ? "" : "…");
+function save({ stream, messages, isCut }: Replay): void {
+  const rows = messages.map(({ at, topic, clientid, qos, payload, payload_encoding }) => ({ at, topic, clientid, qos, payload, payload_encoding }));
+  new Sheet().add(rows.reverse()).save(stream.name, !isCut);
 }
 
-function Loaded({ replay: { messages, isCut, hasGap } }: { replay: Replay }) {
+function Loaded({ replay }: { replay: Replay }) {
+  const { messages, isCut, hasGap } = replay;
   const charts = useMemo(() => chartsOf(messages), [messages, language.use()]);
   const [chosen, turnTo] = useState(0);
   const pages = Math.ceil(messages.length / PAGE_SIZE);
@@ -44,7 +45,7 @@ function Loaded({ replay: { messages, isCut, hasGap } }: { replay: Replay }) {
               { title: "message.at", cell: (x) => clock(x.ts / 1_000) },
               { title: "message.topic", cell: (x) => <code>{x.topic}</code> },
               { title: "client.id", minor: true, cell: (x) => x.clientid },
-              { title: "message.payload", kind: "wide", cell: (x) => <code class="payload">{shownPayload(x)}</code> },
+              { title: "message.payload", kind: "wide", cell: (x) => <Payload of={x.payload} encoding={x.payload_encoding} /> },
             ]} />
           {pages > 1 && (
             <nav class="pages" aria-label={t("page.label")}>
@@ -54,6 +55,7 @@ function Loaded({ replay: { messages, isCut, hasGap } }: { replay: Replay }) {
             </nav>
           )}
           <p class="count">{t("page.count", { n: messages.length })}</p>
+          <p class="count"><button type="button" class="quiet" onClick={() => save(replay)}>{t("act.save")}</button></p>
         </>
       )}
     </>
@@ -62,16 +64,16 @@ function Loaded({ replay: { messages, isCut, hasGap } }: { replay: Replay }) {
 
 /** Each load is an entry of the audit log, so the page loads only on request.
  * @param streams  of which the first one with a selected message is shown, unless one is chosen.
- * @param device   whose messages are shown while no topic is entered. */
+ * @param device   whose messages are shown. */
 export function Readings({ streams, device }: { streams: Stream[]; device?: string }) {
   const { query } = route.use();
   const period = PERIODS_S.find((x) => `${x}` === query.period) ?? (device ? 86_400 : 900);
   const chosen = streams.filter((x) => streamId(x) === query.stream);
   const searched = chosen.length > 0 ? chosen : streams;
-  const selection = { topic: query.topic, clientid: device && !query.topic ? device : query.clientid };
+  const selection = { topic: query.topic, clientid: device ?? query.clientid };
   const asked = withQuery(searched.map(streamId).join(), { ...selection, period });
   const { value, error, again } = useAnswer(asked, 0, async (signal) => (
-    { asked, replay: await loadReplay(searched, { ...selection, from: Date.now() - period * 1_000 }, signal) }));
+    { asked, replay: await loadReplay(searched, selection, period, signal) }));
   const replay = value?.asked === asked ? value.replay : undefined;
   return (
     <>

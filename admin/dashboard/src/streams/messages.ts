@@ -11,7 +11,7 @@ export interface Replay {
   stream: Stream;
   /** The oldest one first. */
   messages: StreamMessage[];
-  /** The period has later messages, which were not loaded. */
+  /** The period has earlier messages, which were not loaded. */
   isCut: boolean;
   /** Retention has removed messages of the period. */
   hasGap: boolean;
@@ -19,7 +19,8 @@ export interface Replay {
 
 /** A reading every five seconds for a day still fits. */
 const MESSAGES_MAX = 20_000;
-const REQUESTS_MAX = 6;
+const PAGE_SIZE = 5_000;
+const REQUESTS_MAX = 30;
 
 export const streamAt = ({ name, namespace }: Pick<Stream, "name" | "namespace">, part = ""): string =>
   withQuery(path`stream/${name}` + part, { namespace });
@@ -27,27 +28,36 @@ export const streamAt = ({ name, namespace }: Pick<Stream, "name" | "namespace">
 export const streamId = (stream: Stream): string =>
   stream.namespace ? `${stream.namespace}/${stream.name}` : stream.name;
 
-async function loadOne(stream: Stream, query: Query, signal: AbortSignal): Promise<Replay> {
-  const replay: Replay = { stream, messages: [], isCut: true, hasGap: false };
-  let cursor: string | undefined;
-  for (let i = 0; replay.isCut && i < REQUESTS_MAX && replay.messages.length < MESSAGES_MAX; i++) {
-    const to = withQuery(streamAt(stream, "/messages"), { ...query, cursor, limit: 5_000 });
-    const { data, meta }: MessagePage = await call<MessagePage>("GET", to, undefined, signal);
-    replay.messages.push(...data);
-    replay.isCut = meta.hasnext;
+/** The server reads forward only. A period that exceeds one page is therefore split, and its later part is read first.
+ * @param start  in microseconds, as all times here */
+async function loadOne(stream: Stream, query: Query, start: number, signal: AbortSignal): Promise<Replay> {
+  const replay: Replay = { stream, messages: [], isCut: false, hasGap: false };
+  let requests = 0;
+  const prepend = async (from: number, to?: number): Promise<void> => {
+    replay.isCut ||= requests++ >= REQUESTS_MAX || replay.messages.length >= MESSAGES_MAX;
+    if (replay.isCut) return;
+    const { data, meta } = await call<MessagePage>(
+      "GET", withQuery(streamAt(stream, "/messages"), { ...query, from, to, limit: PAGE_SIZE }), undefined, signal);
     replay.hasGap ||= meta.gap;
-    cursor = meta.cursor;
-  }
-  // A shard that was at its end may have got a message between two pages.
-  replay.messages.sort((a, b) => a.ts - b.ts);
+    const reached = meta.hasnext ? data[data.length - 1]?.ts ?? from : Infinity;
+    if (meta.hasnext) {
+      const end = Math.max(to ?? Date.now() * 1_000, reached);
+      const expectedSpan = (reached - (data[0]?.ts ?? -Infinity)) * MESSAGES_MAX / PAGE_SIZE;
+      const split = Math.ceil(Math.max((reached + end) / 2, end - expectedSpan));
+      if (split !== to) await prepend(split, to);
+      if (split > reached) await prepend(reached, split);
+    }
+    if (!replay.isCut) replay.messages = data.filter((x) => x.ts < reached).concat(replay.messages);
+  };
+  await prepend(start);
   return replay;
 }
 
 /** Returns the replay of the first stream that has a selected message, or else of the last one. */
-export async function loadReplay(streams: Stream[], query: Query, signal: AbortSignal): Promise<Replay | undefined> {
+export async function loadReplay(streams: Stream[], query: Query, periodS: number, signal: AbortSignal): Promise<Replay | undefined> {
   let replay: Replay | undefined;
   for (const stream of streams) {
-    replay = await loadOne(stream, query, signal);
+    replay = await loadOne(stream, query, (Date.now() - periodS * 1_000) * 1_000, signal);
     if (replay.messages.length > 0) break;
   }
   return replay;

@@ -37,7 +37,9 @@ const subjectOf = ({ section }: Declared) =>
   subjectNames.find((x) => subjects[x].some((name) => name === section.split(".")[0])) ?? "cluster";
 
 function ChangedSections({ of, done }: { of: Changes; done: () => void }) {
-  const rows = Object.entries(of.sections);
+  // A setting outside the sections has a row of its own, because its section has no name.
+  const rows = Object.entries(of.sections).flatMap(([section, change]) => (section !== "" ? [[section, change] as const]
+    : Object.entries(change.values).map(([key, value]) => [key, { ...change, values: { [key]: value } }] as const)));
   return rows.length === 0 ? <Empty>{t("settings.unchanged")}</Empty> : (
     <Table id={([section]) => section} rows={rows} label="settings.subject.changed" columns={[
       { title: "settings.section", cell: ([section]) => <span class="name">{section}</span> },
