@@ -200,14 +200,19 @@ void node_roster::maintain(const std::set<shard::node_id>* replicating,
   const auto record = records.find(node_list::key);
   const auto placed = records.find(placement::key);
   if (!record) {
+    // A founder's data has a version record. Without one, this replica has yet
+    // to apply the log of an old cluster, which may have no placement.
+    const bool is_founder =
+      records.find(shard::version_record::key).has_value();
     // The placement comes first, or the shards would go to all listed nodes.
-    records.put(std::string{placement::key},
-                placement::on_all({static_cast<shard::node_id>(self_)},
-                                  node.options.actors.shards, replicas)
-                  .text(),
-                placed ? placed->revision : 0, {});
+    if (is_founder)
+      records.put(std::string{placement::key},
+                  placement::on_all({static_cast<shard::node_id>(self_)},
+                                    node.options.actors.shards, replicas)
+                    .text(),
+                  placed ? placed->revision : 0, {});
     auto founders = configured_;
-    if (!site.empty())
+    if (is_founder && !site.empty())
       records.put(std::string{site_record::key},
                   site_record{.active = site}.text(), 0, {});
     else

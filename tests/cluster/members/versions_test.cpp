@@ -4,6 +4,8 @@
 #include "actors/shards/node_storage.hpp"
 #include "actors/shards/shard_actor.hpp"
 #include "base/features/expiry.hpp"
+#include "cluster/members/node_roster.hpp"
+#include "cluster/members/placement_records.hpp"
 #include "tests/cluster/members/equal_rows.hpp"
 
 #include <boost/test/unit_test.hpp>
@@ -221,6 +223,24 @@ BOOST_FIXTURE_TEST_CASE(only_the_latest_rounds_are_kept, versioned_cluster) {
   auto& kept = all.running_node(1).storage()->checksums();
   BOOST_TEST(!kept.find(0, 0).has_value());
   BOOST_TEST(kept.find(0, 1).has_value());
+}
+
+// The log of an old cluster may have a member list, and no placement.
+BOOST_AUTO_TEST_CASE(a_leader_that_has_applied_nothing_places_no_shard) {
+  namespace members = troupe::cluster::members;
+  constexpr troupe::cluster::links::node_id self{1};
+  for (const bool has_applied : {true, false}) {
+    versioned_cluster nodes;
+    if (!has_applied)
+      nodes.shared(1).records.replace({}, {});
+    members::node_roster roster{self, {{self, "a", "a:7883"}}};
+    roster.attach(nodes.shared(1));
+    roster.maintain(nullptr, 3, "");
+    nodes.all.advance(500ms);
+    const auto& stored = nodes.shared(2).records;
+    BOOST_TEST(stored.find(members::node_list::key).has_value());
+    BOOST_TEST(members::read_placement(stored).has_value() == has_applied);
+  }
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -4,7 +4,7 @@
 import shutil
 import unittest
 
-from tests.support.broker import SIXTEEN_SHARDS, Broker, troupe
+from tests.support.broker import Broker, troupe
 from tests.support.client import Client
 from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster, Node
 from tests.support.tiers import long_tier
