@@ -1,5 +1,7 @@
 #include "auth/acl_fields.hpp"
 
+#include "base/ascii.hpp"
+
 #include <algorithm>
 #include <array>
 #include <string>
@@ -21,10 +23,8 @@ bool may_be_condition(std::string_view name) {
   };
   if (has(of_request, name))
     return false;
-  std::string folded;
-  for (const char c : name)
-    if (c != '_')
-      folded += c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  auto folded = base::lower_case(name);
+  std::erase(folded, '_');
   return !has(of_row, folded);
 }
 

@@ -1,5 +1,7 @@
 #include "auth/forwarded_for.hpp"
 
+#include "base/ascii.hpp"
+
 #include <algorithm>
 
 namespace troupe::auth {
@@ -8,8 +10,7 @@ namespace {
 
 /// Some proxies append the port: `192.0.2.7:4711`, `[2001:db8::7]:4711`.
 std::optional<address> parse_forwarded_address(std::string_view text) {
-  text.remove_prefix(std::min(text.size(), text.find_first_not_of(" \t")));
-  text = text.substr(0, text.find_last_not_of(" \t") + 1);
+  text = base::trimmed(text);
   if (text.starts_with('['))
     text = text.substr(1, text.find(']') - 1);
   else if (text.find(':') == text.rfind(':'))

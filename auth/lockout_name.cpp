@@ -1,5 +1,7 @@
 #include "auth/lockout_name.hpp"
 
+#include "base/ascii.hpp"
+
 #include <algorithm>
 
 namespace troupe::auth {
@@ -30,14 +32,8 @@ bool is_password_backend(std::string_view link) noexcept {
 }
 
 std::string backend_lockout_name(std::string_view user_name) {
-  while (user_name.starts_with(' '))
-    user_name.remove_prefix(1);
-  while (user_name.ends_with(' '))
-    user_name.remove_suffix(1);
-  std::string name(1, '\0'); // No User Name contains U+0000 [MQTT-1.5.4-2].
-  for (const char c : user_name)
-    name += c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  return name;
+  // No User Name contains U+0000 [MQTT-1.5.4-2].
+  return '\0' + base::lower_case(base::trimmed(user_name, " "));
 }
 
 std::string device_lockout_name(std::string_view device) {

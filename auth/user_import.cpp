@@ -1,6 +1,7 @@
 #include "auth/user_import.hpp"
 
 #include "auth/user_import_json.hpp"
+#include "base/ascii.hpp"
 #include "base/cell_meaning.hpp"
 #include "base/csv_file.hpp"
 #include "base/tenant_name.hpp"
@@ -24,16 +25,9 @@ std::string_view next_line(std::string_view& rest) {
   return line;
 }
 
-std::string lower_case(std::string text) {
-  for (auto& c : text)
-    if (c >= 'A' && c <= 'Z')
-      c = static_cast<char>(c - 'A' + 'a');
-  return text;
-}
-
 /// How a heading's cell is called here: `User ID` and `username` are user_id.
 std::string column_of(const base::csv_cell& cell) {
-  auto name = lower_case(cell.trimmed());
+  auto name = base::lower_case(cell.trimmed());
   std::replace(name.begin(), name.end(), ' ', '_');
   return name == "username" ? "user_id" : name;
 }
@@ -218,7 +212,7 @@ private:
     made.line = row.line;
     made.who.name = row.name;
     made.password = row.password;
-    const auto flag = lower_case(row.superuser);
+    const auto flag = base::lower_case(row.superuser);
     made.who.superuser = flag == "true" || flag == "1";
     if (!made.who.superuser && flag != "false" && flag != "0" && !flag.empty())
       return add("is_superuser must be true or false");

@@ -1,5 +1,6 @@
 #include "base/cell_meaning.hpp"
 
+#include "base/ascii.hpp"
 #include "base/csv_file.hpp"
 
 #include <algorithm>
@@ -8,14 +9,6 @@
 namespace troupe::base {
 
 namespace {
-
-/// @param word  in lower case.
-bool cell_spells(std::string_view text, std::string_view word) {
-  return std::equal(text.begin(), text.end(), word.begin(), word.end(),
-                    [](char a, char b) {
-                      return (a >= 'A' && a <= 'Z' ? a - 'A' + 'a' : a) == b;
-                    });
-}
 
 /// The number of times that `text` repeats `sign`; 0 if it has anything else.
 std::size_t repetitions_of(std::string_view sign, std::string_view text) {
@@ -30,7 +23,7 @@ std::size_t repetitions_of(std::string_view sign, std::string_view text) {
 bool is_rounded_secret(std::string_view text) {
   const auto exponent = text.find_first_not_of("0123456789.,");
   return exponent != 0 && exponent != text.npos
-         && cell_spells(text.substr(exponent, 2), "e+")
+         && equal_ignoring_case(text.substr(exponent, 2), "e+")
          && text.find_first_not_of("0123456789", exponent + 2) == text.npos;
 }
 
@@ -46,7 +39,7 @@ bool is_placeholder(std::string_view text) {
     "n/a",  "undefined", "无",     "無",     "空",     "暂无", "/"};
   static constexpr std::string_view signs[] = {"-", "–", "—", "－", "?", "？"};
   return std::any_of(std::begin(words), std::end(words),
-                     [text](auto word) { return cell_spells(text, word); })
+                     [text](auto word) { return equal_ignoring_case(text, word); })
          || std::any_of(std::begin(signs), std::end(signs), [text](auto sign) {
               return repetitions_of(sign, text) != 0;
             });
@@ -61,7 +54,7 @@ bool stands_for_secret(std::string_view text) {
   static constexpr std::string_view signs[] = {"x", "X", "#", ".", "_"};
   return is_placeholder(text)
          || std::any_of(std::begin(words), std::end(words),
-                        [text](auto word) { return cell_spells(text, word); })
+                        [text](auto word) { return equal_ignoring_case(text, word); })
          || std::any_of(
            std::begin(masks), std::end(masks),
            [text](auto mask) { return text.find(mask) != text.npos; })
@@ -96,10 +89,7 @@ std::string_view unmarked_cell(std::string_view cell) {
 
 secret_cell read_secret_cell(std::string_view cell, bool may_be_number) {
   // Some exports keep a number as text with a tab.
-  while (cell.starts_with('\t'))
-    cell.remove_prefix(1);
-  while (cell.ends_with('\t'))
-    cell.remove_suffix(1);
+  cell = trimmed(cell, "\t");
   const auto text =
     cell.starts_with("''") ? cell.substr(1) : unmarked_cell(cell);
   if (stands_for_secret(text))

@@ -1,5 +1,7 @@
 #include "base/csv.hpp"
 
+#include "base/ascii.hpp"
+
 #include <algorithm>
 
 namespace troupe::base {
@@ -31,12 +33,7 @@ std::optional<csv_cell> quoted_cell(std::string_view& line) {
 } // namespace
 
 std::string csv_cell::trimmed() const {
-  if (quoted)
-    return text;
-  const auto first = text.find_first_not_of(' ');
-  return first == text.npos
-           ? std::string{}
-           : text.substr(first, text.find_last_not_of(' ') - first + 1);
+  return quoted ? text : std::string{base::trimmed(text, " ")};
 }
 
 std::optional<std::vector<csv_cell>> csv_row(std::string_view line,

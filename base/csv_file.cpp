@@ -1,5 +1,6 @@
 #include "base/csv_file.hpp"
 
+#include "base/ascii.hpp"
 #include "base/cell_meaning.hpp"
 
 #include <algorithm>
@@ -41,11 +42,7 @@ std::size_t line_ends_in(std::string_view text) {
 }
 
 bool is_truth_value(std::string_view text) {
-  const auto spells = [&](std::string_view word) {
-    return std::equal(text.begin(), text.end(), word.begin(), word.end(),
-                      [](char a, char b) { return (a | 0x20) == b; });
-  };
-  return spells("true") || spells("false");
+  return equal_ignoring_case(text, "true") || equal_ignoring_case(text, "false");
 }
 
 /// Spreadsheets keep a whole number of up to 11 digits as it is written.

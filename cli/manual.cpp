@@ -1,5 +1,6 @@
 #include "cli/manual.hpp"
 
+#include "base/ascii.hpp"
 #include "base/version.hpp"
 #include "server/process/exit_codes.hpp"
 
@@ -171,11 +172,7 @@ std::vector<std::string> cells_of(std::string_view row) {
   std::string cell;
   for (std::size_t i = 1; i < row.size(); ++i)
     if (row[i] == '|' && row[i - 1] != '\\') {
-      const auto begin = cell.find_first_not_of(' ');
-      cells.push_back(
-        begin == cell.npos
-          ? ""
-          : cell.substr(begin, cell.find_last_not_of(' ') + 1 - begin));
+      cells.emplace_back(base::trimmed(cell, " "));
       cell.clear();
     } else {
       cell += row[i];

@@ -1,5 +1,6 @@
 #include "config/load.hpp"
 
+#include "base/ascii.hpp"
 #include "base/text_file.hpp"
 #include "config/nearest.hpp"
 #include "config/rules.hpp"
@@ -24,11 +25,11 @@ constexpr std::size_t file_max = 1U << 20U; // bytes
 /// A key's parts in words of the environment: MQTT__MAX_INFLIGHT.
 std::string variable_name(std::string_view key) {
   std::string name{prefix};
-  for (const char c : key) {
-    if (c == '.')
+  for (const char c : base::upper_case(key)) {
+ if (c == '.')
       name += "__";
     else
-      name += c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
+      name += c;
   }
   return name;
 }
@@ -43,11 +44,10 @@ std::string key_of_variable(std::string_view name) {
       name.remove_prefix(2);
       continue;
     }
-    const char c = name.front();
-    key += c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-    name.remove_prefix(1);
-  }
-  return key;
+    key += name.front();
+ name.remove_prefix(1);
+ }
+ return base::lower_case(key);
 }
 
 /// The start of a malformed `--set` argument. The rest may be a password.

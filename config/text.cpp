@@ -1,5 +1,7 @@
 #include "config/text.hpp"
 
+#include "base/ascii.hpp"
+
 #include <algorithm>
 #include <arpa/inet.h>
 #include <charconv>
@@ -41,10 +43,6 @@ std::optional<std::int64_t> cut_digits(std::string_view& text) {
     return std::nullopt;
   text.remove_prefix(static_cast<std::size_t>(rest - text.data()));
   return value;
-}
-
-char to_upper(char c) noexcept {
-  return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
 }
 
 template <class Number>
@@ -114,8 +112,7 @@ std::optional<byte_size> read_bytes(std::string_view text) {
   const auto count = cut_digits(text);
   if (!count)
     return std::nullopt;
-  std::string unit;
-  std::ranges::transform(text, std::back_inserter(unit), to_upper);
+  const auto unit = base::upper_case(text);
   unsigned shift = 0;
   if (unit == "KB")
     shift = 10;
@@ -196,11 +193,8 @@ text_list read_text_list(std::string_view text) {
   }
   for (;;) {
     const auto comma = text.find(',');
-    auto one = text.substr(0, comma);
-    const auto begin = one.find_first_not_of(' ');
-    if (begin != one.npos)
-      made.texts.emplace_back(
-        one.substr(begin, one.find_last_not_of(' ') + 1 - begin));
+    if (const auto one = base::trimmed(text.substr(0, comma), " "); !one.empty())
+ made.texts.emplace_back(one);
     if (comma == text.npos)
       return made;
     text.remove_prefix(comma + 1);

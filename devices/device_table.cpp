@@ -1,5 +1,6 @@
 #include "devices/device_table.hpp"
 
+#include "base/ascii.hpp"
 #include "base/cell_meaning.hpp"
 #include "base/tenant_name.hpp"
 #include "base/time_text.hpp"
@@ -55,12 +56,8 @@ using base::without_blanks;
 
 /// `Device Name` becomes `device_name`.
 std::string comparable_title(std::string_view text) {
-  std::string title{without_blanks(text)};
-  for (auto& c : title)
-    if (c >= 'A' && c <= 'Z')
-      c = static_cast<char>(c - 'A' + 'a');
-    else if (c == ' ')
-      c = '_';
+  auto title = base::lower_case(without_blanks(text));
+  std::ranges::replace(title, ' ', '_');
   return title;
 }
 

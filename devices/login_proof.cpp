@@ -1,5 +1,6 @@
 #include "devices/login_proof.hpp"
 
+#include "base/ascii.hpp"
 #include "base/secrets.hpp"
 #include "devices/credentials.hpp"
 #include "devices/rotation.hpp"
@@ -12,10 +13,7 @@ namespace troupe::devices {
 namespace {
 
 std::optional<base::hmac_hash> signature_hash(std::string_view method) {
-  std::string name{method}; // Some SDKs write hmacSha256.
-  std::transform(name.begin(), name.end(), name.begin(), [](char c) {
-    return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  });
+  const auto name = base::lower_case(method); // Some SDKs write hmacSha256.
   if (name == "hmacmd5")
     return base::hmac_hash::md5;
   if (name == "hmacsha1")

@@ -1,5 +1,6 @@
 #include "net/revocation_lists.hpp"
 
+#include "base/ascii.hpp"
 #include "net/pem_files.hpp"
 #include "net/revocation_scope.hpp"
 #include "protocol/hash.hpp"
@@ -14,11 +15,7 @@ namespace {
 
 /// Names are compared without regard to case (RFC 5280, section 7.1).
 std::uint64_t hash_of_issuer(const X509_NAME& name) {
-  auto text = print_name(name);
-  for (auto& letter : text)
-    if (letter >= 'A' && letter <= 'Z')
-      letter = static_cast<char>(letter - 'A' + 'a');
-  return issuer_bits(protocol::hash64(text));
+  return issuer_bits(protocol::hash64(base::lower_case(print_name(name))));
 }
 
 certificate_id revocation_id_of(const X509* certificate) {

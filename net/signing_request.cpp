@@ -1,11 +1,11 @@
 #include "net/signing_request.hpp"
 
+#include "base/ascii.hpp"
 #include "base/secrets.hpp"
 #include "net/certificate_signing.hpp"
 #include "net/national_tls.hpp"
 #include "net/pem_files.hpp"
 
-#include <boost/algorithm/string/case_conv.hpp>
 #include <boost/scope_exit.hpp>
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
@@ -33,10 +33,6 @@ base::error invalid(std::string message) {
 /// Otherwise OpenSSL would ask the terminal about an encrypted PEM block.
 int no_password(char*, int, int, void*) { return -1; }
 
-std::string lowered(const std::string& text) {
-  return boost::algorithm::to_lower_copy(text, std::locale::classic());
-}
-
 /// A type, such as `OU`, and a value. A CA may change the case of a name.
 using name_set = std::set<std::pair<std::string, std::string>>;
 constexpr const char* alternative_name = "subjectAltName";
@@ -46,7 +42,7 @@ constexpr const char* alternative_name = "subjectAltName";
 void add_alternative_name(name_set& names, GENERAL_NAME* name) {
   const bio_ptr output{BIO_new(BIO_s_mem())};
   GENERAL_NAME_print(output.get(), name);
-  const auto text = lowered(written_to(output.get()));
+  const auto text = base::lower_case(written_to(output.get()));
   const bool is_text =
     name->type == GEN_DNS || name->type == GEN_EMAIL || name->type == GEN_URI;
   if (is_text || !text.ends_with("<unsupported>"))
@@ -65,7 +61,7 @@ name_set names_in(const X509_NAME* subject,
   for (int i = 0; i < X509_NAME_entry_count(subject); ++i) {
     const auto* entry = X509_NAME_get_entry(subject, i);
     names.emplace(OBJ_nid2sn(OBJ_obj2nid(X509_NAME_ENTRY_get_object(entry))),
-                  lowered(utf8_in(*X509_NAME_ENTRY_get_data(entry))));
+                  base::lower_case(utf8_in(*X509_NAME_ENTRY_get_data(entry))));
   }
   int position = -1;
   do { // A request can repeat the extension.
@@ -186,7 +182,7 @@ std::string signing_request::why_other_identity(X509* issued) const {
     return "the CA's certificate would make the device a CA";
   // The CA may add names of its own choice, but none of the client's.
   auto own = current_ ? names_in(current_.get()) : renewal_checks::name_set{};
-  const auto name = renewal_checks::lowered(common_name_);
+  const auto name = base::lower_case(common_name_);
   own.emplace(SN_commonName, name);
   own.emplace(renewal_checks::alternative_name, "dns:" + name);
   const auto asked = names_in(csr_.get());

@@ -1,5 +1,6 @@
 #include "net/tls_context.hpp"
 
+#include "base/ascii.hpp"
 #include "net/crl_store.hpp"
 #include "net/national_tls.hpp"
 #include "net/ocsp.hpp"
@@ -123,10 +124,7 @@ int tls_context::state::on_server_name(SSL* tls, int*, void* of) {
 }
 
 const SSL_CTX* tls_context::state::find(std::string_view server_name) const {
-  std::string lower{server_name};
-  std::transform(lower.begin(), lower.end(), lower.begin(), [](char c) {
-    return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  });
+  const auto lower = base::lower_case(server_name);
   const auto dot = lower.find('.');
   const auto wild =
     dot == std::string::npos ? std::string{} : '*' + lower.substr(dot);
@@ -359,13 +357,10 @@ void tls_context::state::load_names(const std::string& name) {
     if (names.empty())
       refuse(file, "its certificate names no server (DNS names in "
                    "subjectAltName), so no client can ask for it");
-    for (auto one : names) {
-      std::transform(one.begin(), one.end(), one.begin(), [](char c) {
-        return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-      });
+    for (const auto& one : names) {
       auto made = make(name);
       present(made.get(), who, file);
-      by_name.emplace_back(one, std::move(made));
+      by_name.emplace_back(base::lower_case(one), std::move(made));
     }
     certificates.push_back(expiry_of(file, who.certificate.get()));
   }

@@ -1,5 +1,7 @@
 #include "net/websocket_handshake.hpp"
 
+#include "base/ascii.hpp"
+
 #include <boost/beast/http/empty_body.hpp>
 #include <boost/beast/http/parser.hpp>
 #include <boost/beast/http/rfc7230.hpp>
@@ -143,11 +145,9 @@ std::string_view next_part(std::string_view& in, char separator) {
   std::size_t size = 0;
   for (; size != in.size() && (in_quotes || in[size] != separator); ++size)
     in_quotes ^= in[size] == '"';
-  auto part = in.substr(0, size);
+  const auto part = in.substr(0, size);
   in.remove_prefix(std::min(in.size(), size + 1));
-  const auto first = std::min(part.find_first_not_of(" \t"), part.size());
-  part.remove_prefix(first);
-  return part.substr(0, part.find_last_not_of(" \t") + 1);
+  return base::trimmed(part);
 }
 
 /// The answer to an offer with these parameters; empty: declined.
@@ -254,7 +254,7 @@ std::optional<std::string> joined_header(const request& in,
                                          const std::string& name) {
   std::optional<std::string> joined;
   for (const auto& line : in) {
-    if (!beast::iequals(line.name_string(), name))
+    if (!base::equal_ignoring_case(line.name_string(), name))
       continue;
     if (joined)
       joined->push_back(',');

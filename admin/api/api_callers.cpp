@@ -4,6 +4,7 @@
 #include "admin/api/api_rights.hpp"
 #include "admin/http/request_source.hpp"
 #include "admin/operations/access/tenant_roles.hpp"
+#include "base/ascii.hpp"
 #include "base/secrets.hpp"
 #include "base/wall_time.hpp"
 
@@ -28,8 +29,7 @@ std::optional<std::string_view> credentials_in(std::string_view header,
                                                std::string_view scheme) {
   const bool same =
     header.size() > scheme.size() && header[scheme.size()] == ' '
-    && std::equal(scheme.begin(), scheme.end(), header.begin(),
-                  [](char a, char b) { return (a | 0x20) == (b | 0x20); });
+    && base::equal_ignoring_case(header.substr(0, scheme.size()), scheme);
   if (!same)
     return std::nullopt;
   header.remove_prefix(scheme.size());

@@ -2,6 +2,7 @@
 
 #include "admin/api/api_path.hpp"
 #include "admin/api/driver_fields.hpp"
+#include "base/ascii.hpp"
 #include "base/version.hpp"
 
 #include <boost/json.hpp>
@@ -353,9 +354,7 @@ json::object api_document(std::span<const api_subject> all,
   for (const auto& subject : all) {
     tags.push_back(json::object{{"name", subject.name}});
     for (const auto& x : subject.calls) {
-      auto method = std::string{to_string(x.method)};
-      std::transform(method.begin(), method.end(), method.begin(),
-                     [](char c) { return static_cast<char>(c | 0x20); });
+      const auto method = base::lower_case(to_string(x.method));
       auto& at = paths[x.path];
       if (!at.is_object())
         at = json::object{};

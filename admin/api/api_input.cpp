@@ -1,6 +1,7 @@
 #include "admin/api/api_input.hpp"
 
 #include "admin/api/api_conversion.hpp"
+#include "base/ascii.hpp"
 #include "config/text.hpp"
 #include "server/text/text.hpp"
 
@@ -292,9 +293,7 @@ std::vector<std::string> values_of_parameter(std::string given,
 /// that ignoring it would show or change more than the caller wants.
 bool asks_for_less(const api_call& call, std::string name,
                    std::string_view value, std::string_view own_tenant) {
-  for (auto& c : name)
-    if (c >= 'A' && c <= 'Z')
-      c = static_cast<char>(c - 'A' + 'a');
+  name = base::lower_case(name);
   const bool changes = call.method != api_method::get;
   if (call.path == "/audit"
       && is_choice(name, "user|username|key|caller|client|clientid|receipt"))
@@ -320,12 +319,8 @@ bool may_be_empty(const api_call& call, std::string_view name,
 
 /// Generated clients send these bodies to calls that take none.
 bool is_empty_body(std::string_view text) {
-  constexpr std::string_view blanks = " \t\r\n";
-  const auto first = text.find_first_not_of(blanks);
-  if (first == std::string_view::npos)
-    return true;
-  text = text.substr(first, text.find_last_not_of(blanks) + 1 - first);
-  return text == "{}" || text == "null";
+  text = base::trimmed(text, " \t\r\n");
+  return text.empty() || text == "{}" || text == "null";
 }
 
 } // namespace

@@ -3,11 +3,11 @@
 #include "admin/api/api_call.hpp"
 #include "admin/api/setting_masks.hpp"
 #include "admin/operations/audit/audit_log.hpp"
+#include "base/ascii.hpp"
 #include "base/url_masks.hpp"
 #include "rules/sinks/without_quote.hpp"
 #include "server/text/json_fields.hpp"
 
-#include <boost/algorithm/string/predicate.hpp>
 #include <boost/json.hpp>
 
 #include <algorithm>
@@ -142,7 +142,7 @@ std::string mask_sql_literals(std::string_view sql) {
       masked += asterisks;
     else
       masked += token;
-    if ((boost::iequals(token, "from") && !follows_dot)
+    if ((base::equal_ignoring_case(token, "from") && !follows_dot)
         || (token == "," && where == position::after_topic))
       where = position::before_topic;
     else

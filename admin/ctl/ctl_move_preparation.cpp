@@ -3,12 +3,11 @@
 #include "admin/ctl/ctl_files.hpp"
 #include "admin/move/preparation.hpp"
 #include "admin/operations/errors.hpp"
+#include "base/ascii.hpp"
 #include "base/csv.hpp"
 #include "base/table_text.hpp"
 #include "protocol/topic.hpp"
 #include "server/text/json_fields.hpp"
-
-#include <boost/algorithm/string/predicate.hpp>
 
 #include <algorithm>
 #include <cstdio>
@@ -168,7 +167,7 @@ topic_column(std::string_view line) {
   for (const char separator : base::csv_separators)
     if (const auto cells = base::csv_row(line, separator))
       for (std::size_t i = 0; i < cells->size(); ++i)
-        if (boost::iequals((*cells)[i].trimmed(), "topic"))
+        if (base::equal_ignoring_case((*cells)[i].trimmed(), "topic"))
           return std::pair{separator, i};
   return std::nullopt;
 }

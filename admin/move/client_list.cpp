@@ -2,11 +2,11 @@
 
 #include "admin/move/move_operations.hpp"
 #include "admin/operations/errors.hpp"
+#include "base/ascii.hpp"
 #include "base/cell_meaning.hpp"
 #include "base/csv_file.hpp"
 
 #include <algorithm>
-#include <cctype>
 #include <unordered_map>
 
 namespace troupe::admin::move {
@@ -31,10 +31,8 @@ std::string quoted_cell(std::string_view text) {
 
 /// `Client ID` becomes `clientid`.
 std::string title_of(const base::csv_cell& cell) {
-  std::string title;
-  for (const char c : base::without_blanks(cell.text))
-    if (c != ' ' && c != '_' && c != '-')
-      title += static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  auto title = base::lower_case(base::without_blanks(cell.text));
+  std::erase_if(title, [](char c) { return c == ' ' || c == '_' || c == '-'; });
   return title;
 }
 

@@ -3,6 +3,7 @@
 #include "auth/backends/acl_rules.hpp"
 #include "auth/backends/login_fields.hpp"
 #include "auth/tenant_name.hpp"
+#include "base/ascii.hpp"
 #include "net/drivers/failure.hpp"
 
 #include <boost/json/parse.hpp>
@@ -15,7 +16,7 @@ const std::string* first_row_field(const net::drivers::row_set& found,
                                    std::string_view name) {
   for (std::size_t i = 0; i < found.columns.size(); ++i)
     if (const auto& field = found.rows.front()[i];
-        field && net::drivers::lower_case(found.columns[i]) == name)
+        field && base::lower_case(found.columns[i]) == name)
       return &*field;
   return nullptr;
 }
@@ -27,7 +28,7 @@ void read_account(const net::drivers::row_set& found, account& who) {
         field && found.columns[i].starts_with(prefix))
       set_attribute(who, found.columns[i].substr(prefix.size()), *field);
   for (std::size_t i = 0; i < found.columns.size(); ++i)
-    if (const auto column = net::drivers::lower_case(found.columns[i]);
+    if (const auto column = base::lower_case(found.columns[i]);
         column == tenant_attribute || column == "client_attrs.tns")
       set_tenant(who, found.rows.front()[i].value_or(std::string{}));
   if (const auto* id = first_row_field(found, "clientid_override"))
@@ -89,7 +90,7 @@ void demand_columns(const std::vector<std::string>& columns, purpose used_for) {
   const auto demand = [&](std::string_view name, std::string_view alias) {
     std::string found;
     for (const auto& column : columns) {
-      const auto lower = net::drivers::lower_case(column);
+      const auto lower = base::lower_case(column);
       if (lower == name || lower == alias)
         return;
       found.append(found.empty() ? "" : ", ").append(column);
@@ -111,7 +112,7 @@ boost::json::array rules_in(const net::drivers::row_set& found) {
   for (const auto& row : found.rows) {
     boost::json::object fields;
     for (std::size_t i = 0; i < row.size(); ++i)
-      if (const auto column = net::drivers::lower_case(found.columns[i]);
+      if (const auto column = base::lower_case(found.columns[i]);
           row[i])
         fields[column] = rule_field(column, *row[i]);
     rules.emplace_back(std::move(fields));

@@ -1,6 +1,7 @@
 #include "auth/backends/http_answer.hpp"
 
 #include "auth/backends/login_fields.hpp"
+#include "base/ascii.hpp"
 #include "base/secrets.hpp"
 #include "net/drivers/failure.hpp"
 
@@ -45,7 +46,7 @@ json::object form_fields(std::string_view body) {
 json::object answer_fields(const drivers::http_response& response) {
   if (response.truncated)
     throw drivers::rejected("the answer is larger than 1 MiB");
-  const auto type = drivers::lower_case(response.content_type);
+  const auto type = base::lower_case(response.content_type);
   if (type.starts_with("application/x-www-form-urlencoded"))
     return form_fields(response.body);
   if (!type.empty() && !type.starts_with("application/json"))

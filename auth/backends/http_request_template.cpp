@@ -2,6 +2,7 @@
 
 #include "auth/backends/emqx4_dialect.hpp"
 #include "auth/backends/login_fields.hpp"
+#include "base/ascii.hpp"
 #include "net/drivers/failure.hpp"
 #include "protocol/topic.hpp"
 
@@ -134,7 +135,7 @@ private:
 std::map<std::string, std::string> headers_in(const json::object& settings) {
   std::map<std::string, std::string> headers;
   for (const auto& [written, value] : drivers::map_of(settings, "headers")) {
-    const auto name = drivers::lower_case(written);
+    const auto name = base::lower_case(written);
     const auto place = "headers, " + drivers::cited(written);
     if (name.empty()
         || name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-_.")
@@ -201,7 +202,7 @@ http_request_template::http_request_template(const drivers::url& address,
   // A framework that is asked for JSON may put EMQX 4's `ignore` in quotes.
   headers.emplace("accept", is_emqx4(settings) ? "*/*" : "application/json");
   if (is_post_) {
-    const auto type = drivers::lower_case(
+    const auto type = base::lower_case(
       headers.emplace("content-type", "application/json").first->second);
     is_json_ = type.starts_with("application/json");
     template_builder body{scope, "body"};

@@ -3,6 +3,7 @@
 #include "auth/backends/ldap_lookup.hpp"
 #include "auth/backends/login_fields.hpp"
 #include "auth/tenant_name.hpp"
+#include "base/ascii.hpp"
 #include "base/wall_time.hpp"
 
 namespace troupe::auth::backends {
@@ -56,12 +57,12 @@ std::string ldap_flag(const net::drivers::ldap_entry& entry,
                       std::string_view name) {
   const auto values = entry.values(name);
   return values.empty() ? std::string{}
-                        : net::drivers::lower_case(values.front());
+                        : base::lower_case(values.front());
 }
 
 /// Without the case and the spaces that directories ignore in names.
 std::string folded_name(std::string_view name) {
-  auto folded = net::drivers::lower_case(name);
+  auto folded = base::lower_case(name);
   std::erase(folded, ' ');
   return folded;
 }
@@ -87,7 +88,7 @@ std::string spelling_of(std::string_view given,
 bool is_emqx4_password(std::span<const std::string> values) {
   if (values.size() != 1)
     return false;
-  const auto stored = net::drivers::lower_case(values.front());
+  const auto stored = base::lower_case(values.front());
   return stored.starts_with("{ssha}")
          || ((stored.starts_with("{sha") || stored.starts_with("{md5}"))
              && !base::from_hex(stored.substr(stored.find('}') + 1)));

@@ -1,6 +1,7 @@
 // The authenticator and the ACL source of Redis.
 #include "auth/backends/emqx4_dialect.hpp"
 #include "auth/backends/emqx4_replies.hpp"
+#include "base/ascii.hpp"
 #include "net/drivers/error_codes.hpp"
 #include "net/drivers/redis_router.hpp"
 #include "net/drivers/server_error.hpp"
@@ -57,7 +58,7 @@ std::vector<std::string> checked_command(std::string_view command,
                                          purpose used_for) {
   auto words = command_words(command);
   const auto name =
-    words.empty() ? std::string{} : net::drivers::lower_case(words[0]);
+    words.empty() ? std::string{} : base::lower_case(words[0]);
   if (used_for == purpose::authorization) {
     if (name != "hgetall" || words.size() != 2)
       throw net::drivers::bad_setting{
@@ -92,7 +93,7 @@ std::vector<std::string> emqx4_command(const boost::json::object& checked,
   if (words.empty() && !may_have_fields)
     return words;
   const auto name =
-    words.empty() ? std::string{} : net::drivers::lower_case(words[0]);
+    words.empty() ? std::string{} : base::lower_case(words[0]);
   if (!(name == "get" && words.size() == 2)
       && !(name == "hget" && words.size() == 3)
       && !(name == "hmget" && words.size() > 2 && may_have_fields))

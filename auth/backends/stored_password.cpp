@@ -1,6 +1,7 @@
 #include "auth/backends/stored_password.hpp"
 
 #include "auth/password_hash.hpp"
+#include "base/ascii.hpp"
 
 namespace troupe::auth::backends {
 namespace {
@@ -80,7 +81,7 @@ password_match hash_scheme::compare(std::string_view password,
   // Comparing digests keeps the time from revealing the password's length.
   if (method_ == method::plain)
     return match_of(base::sha512(salted(password, salt)), base::sha512(stored));
-  const auto bytes = base::from_hex(net::drivers::lower_case(stored));
+  const auto bytes = base::from_hex(base::lower_case(stored));
   if (!bytes || bytes->size() != size_)
     return password_match::unreadable;
   return match_of(method_ == method::pbkdf2
@@ -97,7 +98,7 @@ bool hash_scheme::fits_emqx4(std::string_view stored,
   // The 29th character of a bcrypt salt has bits that do not count.
   if (method_ == method::bcrypt)
     return salt == nullptr || salt->starts_with(stored.substr(0, 28));
-  return method_ == method::plain || net::drivers::lower_case(stored) == stored;
+  return method_ == method::plain || base::lower_case(stored) == stored;
 }
 
 password_match compare_ldap_password(std::string_view password,
@@ -109,7 +110,7 @@ password_match compare_ldap_password(std::string_view password,
   const auto end = stored.find('}');
   if (!stored.starts_with('{') || end == std::string_view::npos)
     return password_match::unreadable;
-  const auto scheme = net::drivers::lower_case(stored.substr(1, end - 1));
+  const auto scheme = base::lower_case(stored.substr(1, end - 1));
   const auto encoded = stored.substr(end + 1);
   auto digest = digest_named(scheme);
   const bool is_salted = !digest && scheme.starts_with('s');
@@ -119,7 +120,7 @@ password_match compare_ldap_password(std::string_view password,
     return password_match::unreadable;
   const auto size = base::digest_size(*digest);
   const auto bytes = !is_salted && encoded.size() == 2 * size
-                       ? base::from_hex(net::drivers::lower_case(encoded))
+                       ? base::from_hex(base::lower_case(encoded))
                        : base::from_base64(encoded, base::base64::padded);
   if (!bytes || bytes->size() < size || (!is_salted && bytes->size() > size))
     return password_match::unreadable;

@@ -1,5 +1,6 @@
 #include "cli/import/emqx4_backends.hpp"
 
+#include "base/ascii.hpp"
 #include "cli/import/emqx_values.hpp"
 #include "config/text.hpp"
 #include "net/drivers/settings.hpp"
@@ -259,7 +260,7 @@ private:
     if (superuser == nullptr)
       return;
     if (is_redis
-        && net::drivers::lower_case(superuser->text).starts_with("hmget"))
+        && base::lower_case(superuser->text).starts_with("hmget"))
       into_.leave_out(place_of(*superuser),
                       "super_cmd is left out, because HMGET makes nobody a "
                       "superuser in EMQX 4; use HGET if you mean to");
@@ -409,7 +410,7 @@ void take_emqx4_tls(emqx4_conf& conf, const std::string& prefix,
 void put_emqx4_headers(const std::vector<emqx4_conf::entry>& headers,
                        hocon_value& request) {
   for (const auto& header : headers) {
-    auto name = net::drivers::lower_case(header.name);
+    auto name = base::lower_case(header.name);
     std::replace(name.begin(), name.end(), '_', '-');
     put_at(request, {"headers", name},
            text_from(*header.value, constant_template(header.value->text)));

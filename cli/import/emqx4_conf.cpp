@@ -1,5 +1,6 @@
 #include "cli/import/emqx4_conf.hpp"
 
+#include "base/ascii.hpp"
 #include "cli/import/emqx_values.hpp"
 
 #include <array>
@@ -9,15 +10,10 @@ namespace troupe::cli {
 
 namespace {
 
-std::string_view without_blanks(std::string_view text) {
-  text.remove_prefix(std::min(text.find_first_not_of(" \t"), text.size()));
-  return text.substr(0, text.find_last_not_of(" \t") + 1);
-}
-
 std::string_view next_flat_line(std::string_view& rest) {
   const auto line = rest.substr(0, rest.find('\n'));
   rest.remove_prefix(std::min(line.size() + 1, rest.size()));
-  return without_blanks(line);
+  return base::trimmed(line);
 }
 
 /// The path of a line `include PATH`, or an empty text.
@@ -26,7 +22,7 @@ std::string_view included_path(std::string_view line) {
   const auto rest = line.substr(std::min(word.size(), line.size()));
   return line.starts_with(word)
              && (rest.starts_with(' ') || rest.starts_with('\t'))
-           ? without_blanks(rest)
+           ? base::trimmed(rest)
            : std::string_view{};
 }
 
@@ -48,7 +44,7 @@ bool is_emqx4_conf(std::string_view text) {
      "listener.tcp.", "listener.ws", "management.", "web.hook.", "zone."});
   while (!text.empty()) {
     const auto line = next_flat_line(text);
-    const auto key = without_blanks(line.substr(0, line.find('=')));
+    const auto key = base::trimmed(line.substr(0, line.find('=')));
     if (key != line && is_flat_key(key))
       for (const auto marker : markers)
         if (key.starts_with(marker))
@@ -79,13 +75,13 @@ void emqx4_conf::read(const import_file& file) {
       continue;
     }
     const auto equals = line.find('=');
-    const std::string key{without_blanks(line.substr(0, equals))};
+    const std::string key{base::trimmed(line.substr(0, equals))};
     if (equals == line.npos || !is_flat_key(key))
       throw std::runtime_error(
         place_of(value).text()
         + ": a line of EMQX 4 must be key = value, a comment or an include");
     // A `#` belongs to the value, as in a password or a topic filter.
-    value.text = without_blanks(line.substr(equals + 1));
+    value.text = base::trimmed(line.substr(equals + 1));
     keys_of_files_.insert(key);
     if (!overridden_.contains(key))
       own[key] = value; // The last line counts.

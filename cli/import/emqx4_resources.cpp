@@ -1,5 +1,6 @@
 #include "cli/import/emqx4_resources.hpp"
 
+#include "base/ascii.hpp"
 #include "cli/import/emqx4_conf.hpp"
 #include "cli/import/emqx_values.hpp"
 #include "net/drivers/settings.hpp"
@@ -97,13 +98,13 @@ private:
     const auto url = text("url");
     put("url", url.find("://") == std::string::npos ? "http://" + url : url);
     copy("path");
-    put("method", net::drivers::lower_case(text("method", "post")));
+    put("method", base::lower_case(text("method", "post")));
     put("body", text("body", text("payload_tmpl", "${.}")));
     put("headers.content-type", text("content_type", "application/json"));
     if (const auto* headers = given_.find("headers"))
       for (const auto& header : headers->members)
         put_at(bridge_.settings,
-               {"headers", net::drivers::lower_case(header.key)}, header.value);
+               {"headers", base::lower_case(header.key)}, header.value);
   }
 
   void read_mqtt() {
@@ -130,7 +131,7 @@ private:
     if (text("strategy").ends_with("key_dispatch"))
       put("partition_strategy", "key_dispatch");
     put("kafka_header_value_encode_mode",
-        net::drivers::lower_case(text("kafka_header_value_encode_mode")));
+        base::lower_case(text("kafka_header_value_encode_mode")));
     std::vector<hocon_value> headers;
     for (const auto* old : enabled_entries(given_.find("kafka_ext_headers"))) {
       auto& header = headers.emplace_back(object_from(given_));
@@ -140,7 +141,7 @@ private:
     bridge_.settings.merge("kafka_ext_headers",
                            list_from(given_, std::move(headers)));
     const auto mechanism =
-      net::drivers::lower_case(text("authentication_mechanism", "plain"));
+      base::lower_case(text("authentication_mechanism", "plain"));
     if (mechanism == "kerberos") {
       put("authentication.kerberos_principal", text("kerberos_principal"));
       put("authentication.kerberos_keytab_file", text("kerberos_keytab_path"));

@@ -1,5 +1,6 @@
 #include "cli/import/emqx_environment.hpp"
 
+#include "base/ascii.hpp"
 #include "config/text.hpp"
 #include "net/drivers/settings.hpp"
 
@@ -67,7 +68,7 @@ std::map<std::string, std::string>
 shared_part_of(const compose_service& service) {
   std::map<std::string, std::string> shared;
   for (const auto& [name, value] : service.environment)
-    if (const auto key = net::drivers::lower_case(name);
+    if (const auto key = base::lower_case(name);
         key.starts_with("emqx_") && !key.starts_with("emqx_node_")
         && !key.starts_with("emqx_cluster_") && key != "emqx_name"
         && key != "emqx_host")

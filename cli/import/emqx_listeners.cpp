@@ -1,5 +1,6 @@
 #include "cli/import/emqx_listeners.hpp"
 
+#include "base/ascii.hpp"
 #include "cli/import/emqx_clients.hpp"
 #include "cli/import/emqx_values.hpp"
 #include "config/text.hpp"
@@ -93,10 +94,8 @@ constexpr auto listener_types =
 /// EMQX's name with the characters that a listener's name may have here.
 std::string valid_listener_name(std::string_view name) {
   std::string valid;
-  for (const char c : name.substr(0, 56))
-    if (c >= 'A' && c <= 'Z')
-      valid += static_cast<char>(c - 'A' + 'a');
-    else if ((c >= 'a' && c <= 'z') || (c >= '0' && c <= '9')
+  for (const char c : base::lower_case(name.substr(0, 56)))
+    if ((c >= 'a' && c <= 'z') || (c >= '0' && c <= '9')
              || (c == '_' && !valid.ends_with('_')))
       valid += c;
     else

@@ -1,5 +1,6 @@
 #include "cli/import/emqx_variables.hpp"
 
+#include "base/ascii.hpp"
 #include "cli/import/emqx_values.hpp"
 #include "net/drivers/settings.hpp"
 
@@ -84,7 +85,7 @@ constexpr auto image_acl_of_version_4 =
 /// `a`, `b_c` of `EMQX_A__B_C`. It has at least one part.
 std::vector<std::string> path_of_variable(const std::string& name) {
   auto key =
-    net::drivers::lower_case(name.substr(std::string_view{"EMQX_"}.size()));
+    base::lower_case(name.substr(std::string_view{"EMQX_"}.size()));
   boost::algorithm::replace_all(key, "__", ".");
   std::vector<std::string> path;
   for (const auto part : net::drivers::split(
@@ -269,7 +270,7 @@ void apply_emqx4_image_limits(const emqx_environment& environment,
   if (environment.major_version != 4)
     return;
   for (const std::string type : {"TCP", "SSL", "WS", "WSS"}) {
-    const auto key = "listener." + net::drivers::lower_case(type) + ".external";
+    const auto key = "listener." + base::lower_case(type) + ".external";
     const auto* listener = conf.first_below(key);
     const auto given = environment.variables.find(
       "EMQX_LISTENER__" + type + "__EXTERNAL__MAX_CONNECTIONS");

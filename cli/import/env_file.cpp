@@ -1,5 +1,7 @@
 #include "cli/import/env_file.hpp"
 
+#include "base/ascii.hpp"
+
 #include <algorithm>
 #include <cctype>
 #include <stdexcept>
@@ -63,11 +65,6 @@ env_value value_of_reference(std::string_view reference, const import_place& at,
   return is_set ? *found : env_value{"", at, "${" + name + '}'};
 }
 
-std::string_view env_trimmed(std::string_view text) {
-  text.remove_prefix(std::min(text.find_first_not_of(" \t"), text.size()));
-  return text.substr(0, text.find_last_not_of(" \t") + 1);
-}
-
 /// Takes a value in quotes, which may have several lines, from `rest`.
 std::string take_quoted_value(std::string_view& rest, const import_place& at,
                               bool interpolates) {
@@ -96,7 +93,7 @@ std::string take_quoted_value(std::string_view& rest, const import_place& at,
 std::string_view take_env_line(std::string_view& rest) {
   const auto line = rest.substr(0, rest.find('\n'));
   rest.remove_prefix(std::min(line.size() + 1, rest.size()));
-  return env_trimmed(line);
+  return base::trimmed(line);
 }
 
 } // namespace
@@ -174,7 +171,7 @@ env_variables read_env_file(const import_file& file, env_scope known) {
     if (line.starts_with("export "))
       line.remove_prefix(7);
     const auto equals = line.find_first_of("=:");
-    const std::string name{env_trimmed(line.substr(0, equals))};
+    const std::string name{base::trimmed(line.substr(0, equals))};
     if (name.empty() || name.find_first_of(" \t\"'") != name.npos)
       refuse_variable(at, "a line must be NAME=VALUE or a comment");
     if (++count > env_file_variables_max)
@@ -185,10 +182,10 @@ env_variables read_env_file(const import_file& file, env_scope known) {
       passed_on.insert_or_assign(name, value_of_reference(name, at, known));
       continue;
     }
-    const auto written = env_trimmed(line.substr(equals + 1));
+    const auto written = base::trimmed(line.substr(equals + 1));
     const bool interpolates =
       known.outer != nullptr && !written.starts_with('\'');
-    std::string text{env_trimmed(written.substr(0, written.find(" #")))};
+    std::string text{base::trimmed(written.substr(0, written.find(" #")))};
     if (written.starts_with('"') || written.starts_with('\'')) {
       rest = std::string_view{file.text}.substr(
         static_cast<std::size_t>(written.data() - file.text.data()));

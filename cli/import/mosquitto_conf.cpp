@@ -1,5 +1,7 @@
 #include "cli/import/mosquitto_conf.hpp"
 
+#include "base/ascii.hpp"
+
 #include <algorithm>
 #include <array>
 #include <cctype>
@@ -67,21 +69,6 @@ bool is_in(const std::array<std::string_view, N>& all, std::string_view x) {
   return std::find(all.begin(), all.end(), x) != all.end();
 }
 
-std::string lower_case(std::string_view text) {
-  std::string made{text};
-  for (auto& c : made)
-    if (c >= 'A' && c <= 'Z')
-      c = static_cast<char>(c - 'A' + 'a');
-  return made;
-}
-
-std::string_view trimmed(std::string_view text) {
-  const auto first = text.find_first_not_of(" \t\r");
-  if (first == text.npos)
-    return {};
-  return text.substr(first, text.find_last_not_of(" \t\r") - first + 1);
-}
-
 /// Mosquitto's order of included files, of which the last has the last word:
 /// A.conf, a.conf, B.conf, b.conf.
 bool comes_before(const std::string& a, const std::string& b) {
@@ -107,16 +94,16 @@ public:
     std::string_view rest = file.text;
     for (std::size_t line = 1; !rest.empty(); ++line) {
       const auto end = std::min(rest.find('\n'), rest.size());
-      const auto text = trimmed(rest.substr(0, end));
+      const auto text = base::trimmed(rest.substr(0, end));
       rest.remove_prefix(std::min(end + 1, rest.size()));
       if (text.empty() || text.front() == '#')
         continue;
       const auto behind = std::min(text.find_first_of(" \t"), text.size());
       const import_place at{file.name, line};
-      const auto word = lower_case(text.substr(0, behind));
+      const auto word = base::lower_case(text.substr(0, behind));
       // Mosquitto ignores what follows a value, so people put comments there.
       const auto comment = std::min(text.find(" #"), text.find("\t#"));
-      const std::string value{trimmed(text.substr(0, comment).substr(behind))};
+      const std::string value{base::trimmed(text.substr(0, comment).substr(behind))};
       if (word == "include_dir")
         include(value, at, included);
       else
@@ -172,7 +159,7 @@ private:
         into_.leave_out(x.at, "this bridge option is ignored, because no "
                               "connection line precedes it");
     } else if (word == "per_listener_settings") {
-      conf_.per_listener = lower_case(x.value) != "false" && x.value != "0";
+      conf_.per_listener = base::lower_case(x.value) != "false" && x.value != "0";
     } else if (word == "port" || word == "bind_address") {
       listener_ = default_listener(x.at);
       auto& made = conf_.listeners[listener_];
@@ -196,7 +183,7 @@ private:
   void begin_listener(const mosquitto_option& x) {
     bridge_ = false;
     const auto end = std::min(x.value.find_first_of(" \t"), x.value.size());
-    auto host = std::string{trimmed(std::string_view{x.value}.substr(end))};
+    auto host = std::string{base::trimmed(std::string_view{x.value}.substr(end))};
     host = host.substr(0, host.find_first_of(" \t#"));
     mosquitto_listener made;
     made.port = port_of(x.value.substr(0, end));
@@ -237,12 +224,12 @@ private:
 } // namespace
 
 bool mosquitto_options::is_true(std::string_view name) const {
-  const auto text = lower_case(value(name));
+  const auto text = base::lower_case(value(name));
   return text == "true" || text == "1";
 }
 
 bool mosquitto_options::is_not_false(std::string_view name) const {
-  const auto text = lower_case(value(name));
+  const auto text = base::lower_case(value(name));
   return find(name) != nullptr && text != "false" && text != "0";
 }
 

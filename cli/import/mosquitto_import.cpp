@@ -1,10 +1,9 @@
 #include "cli/import/mosquitto_import.hpp"
 
+#include "base/ascii.hpp"
 #include "cli/import/mosquitto_access.hpp"
 #include "cli/import/mosquitto_rules.hpp"
 #include "config/text.hpp"
-
-#include <boost/algorithm/string/case_conv.hpp>
 
 #include <algorithm>
 #include <array>
@@ -200,7 +199,7 @@ private:
 
   void carry(const carried& how, const std::string& key,
              const mosquitto_option& x) {
-    const auto value = boost::to_lower_copy(x.value);
+    const auto value = base::lower_case(x.value);
     const bool is_number =
       !value.empty() && value.find_first_not_of("0123456789") == value.npos;
     std::string toml;

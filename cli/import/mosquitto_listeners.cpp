@@ -1,8 +1,7 @@
 #include "cli/import/mosquitto_listeners.hpp"
 
+#include "base/ascii.hpp"
 #include "config/text.hpp"
-
-#include <boost/algorithm/string/case_conv.hpp>
 
 #include <netinet/in.h>
 #include <set>
@@ -193,7 +192,7 @@ private:
 /// @returns an empty text if this broker has no such listener.
 std::string kind_of(const mosquitto_listener& listener) {
   const auto& options = listener.options;
-  const auto protocol = boost::to_lower_copy(options.value("protocol"));
+  const auto protocol = base::lower_case(options.value("protocol"));
   const bool encrypted =
     options.find("certfile") != nullptr || options.find("psk_hint") != nullptr;
   const bool is_socket = listener.host.starts_with('/');

@@ -1,5 +1,7 @@
 #include "cli/import/mosquitto_rules.hpp"
 
+#include "base/ascii.hpp"
+
 #include <algorithm>
 #include <map>
 #include <optional>
@@ -8,19 +10,12 @@ namespace troupe::cli {
 
 namespace {
 
-std::string_view trimmed(std::string_view text) {
-  const auto first = text.find_first_not_of(" \t\r");
-  if (first == text.npos)
-    return {};
-  return text.substr(first, text.find_last_not_of(" \t\r") - first + 1);
-}
-
 /// Takes the first word of `rest`.
 std::string word_of(std::string_view& rest) {
-  rest = trimmed(rest);
+  rest = base::trimmed(rest);
   const auto end = std::min(rest.find_first_of(" \t"), rest.size());
   std::string word{rest.substr(0, end)};
-  rest = trimmed(rest.substr(end));
+  rest = base::trimmed(rest.substr(end));
   return word;
 }
 
@@ -30,7 +25,7 @@ template <class F>
 void each_line(std::string_view text, F&& use) {
   for (std::size_t number = 1; !text.empty(); ++number) {
     const auto end = std::min(text.find('\n'), text.size());
-    auto line = trimmed(text.substr(0, end));
+    auto line = base::trimmed(text.substr(0, end));
     text.remove_prefix(std::min(end + 1, text.size()));
     if (line.empty() || line.front() == '#')
       continue;

@@ -1,5 +1,6 @@
 #include "cli/setup/cluster_plan.hpp"
 
+#include "base/ascii.hpp"
 #include "cli/setup/node_argument.hpp"
 #include "config/cluster_nodes.hpp"
 #include "config/load.hpp"
@@ -10,7 +11,6 @@
 
 #include <algorithm>
 #include <set>
-#include <strings.h>
 
 namespace troupe::cli {
 
@@ -24,7 +24,7 @@ base::error invalid_plan(std::string why) {
 
 /// Certificates compare names without case.
 bool is_same_name(const std::string& a, const std::string& b) {
-  return ::strcasecmp(a.c_str(), b.c_str()) == 0;
+  return base::equal_ignoring_case(a, b);
 }
 
 bool share_machine(const planned_node& a, const planned_node& b) {

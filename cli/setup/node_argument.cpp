@@ -1,10 +1,10 @@
 #include "cli/setup/node_argument.hpp"
 
+#include "base/ascii.hpp"
 #include "config/text.hpp"
 #include "net/certificate_authority.hpp"
 
 #include <algorithm>
-#include <cctype>
 
 namespace troupe::cli {
 
@@ -85,8 +85,7 @@ base::result<node_argument> read_node_argument(const std::string& text) {
   if (!is_host_name(node.host))
     return refuse(config::quoted(node.host)
                   + " is neither a host name nor an IP address");
-  for (char& c : node.host)
-    c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  node.host = base::lower_case(node.host);
   return node;
 }
 

@@ -1,19 +1,10 @@
 #include "cluster/members/zone_ranks.hpp"
 
+#include "base/ascii.hpp"
+
 #include <algorithm>
 
 namespace troupe::cluster::members {
-
-namespace {
-
-std::string_view without_outer_spaces(std::string_view name) {
-  const auto first = name.find_first_not_of(' ');
-  return first == std::string_view::npos
-           ? std::string_view{}
-           : name.substr(first, name.find_last_not_of(' ') + 1 - first);
-}
-
-} // namespace
 
 zone_ranks zone_ranks::parse(std::string_view record) {
   zone_ranks parsed;
@@ -23,7 +14,7 @@ zone_ranks zone_ranks::parse(std::string_view record) {
   while (true) {
     const auto end = record.find_first_of(",;");
     parsed.ranks.back().emplace_back(
-      without_outer_spaces(record.substr(0, end)));
+      base::trimmed(record.substr(0, end), " "));
     if (end == std::string_view::npos)
       return parsed;
     if (record[end] == ';')

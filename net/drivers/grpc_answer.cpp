@@ -1,5 +1,6 @@
 #include "net/drivers/grpc_answer.hpp"
 
+#include "base/ascii.hpp"
 #include "net/drivers/failure.hpp"
 #include "net/drivers/settings.hpp"
 
@@ -54,7 +55,7 @@ std::optional<std::string> inflated_grpc_message(std::string_view bytes,
 
 /// Libraries use RESOURCE_EXHAUSTED for overload too, so only the text tells.
 bool names_size_limit(std::string_view detail) {
-  const auto text = lower_case(detail);
+  const auto text = base::lower_case(detail);
   const auto has = [&](std::string_view words) {
     return text.find(words) != std::string::npos;
   };

@@ -2,6 +2,7 @@
 // Binds and searches in an LDAP directory. libldap writes and reads the bytes,
 // and our stream carries them, with its TLS and its deadlines.
 
+#include "base/ascii.hpp"
 #include "net/drivers/endpoint.hpp"
 #include "net/drivers/login_gate.hpp"
 #include "net/drivers/tls.hpp"
@@ -58,7 +59,7 @@ struct ldap_entry {
 
   /// Empty if the entry lacks the attribute. The name's case does not matter.
   std::span<const std::string> values(std::string_view name) const {
-    const auto found = attributes.find(lower_case(name));
+    const auto found = attributes.find(base::lower_case(name));
     if (found == attributes.end())
       return {};
     return found->second;

@@ -1,5 +1,6 @@
 #include "net/drivers/ldap_text.hpp"
 
+#include "base/ascii.hpp"
 #include "net/drivers/settings.hpp"
 
 #include <charconv>
@@ -57,7 +58,7 @@ std::string take_dn_text(std::string_view& rest, std::string_view ends) {
       significant = text.size();
   }
   text.resize(significant);
-  return escape_dn_value(lower_case(text));
+  return escape_dn_value(base::lower_case(text));
 }
 
 /// Takes the separator off the front of `rest`, if it is there.

@@ -1,6 +1,7 @@
 // Reading, describing and hiding settings; settings_check.cpp checks them.
 #include "net/drivers/settings.hpp"
 
+#include "base/ascii.hpp"
 #include "base/whole_file.hpp"
 #include "net/drivers/failure.hpp"
 
@@ -63,16 +64,8 @@ void restore_credentials(json::value& url, const std::string& before) {
 
 } // namespace
 
-std::string lower_case(std::string_view text) {
-  std::string lower{text};
-  for (auto& letter : lower)
-    letter =
-      static_cast<char>(std::tolower(static_cast<unsigned char>(letter)));
-  return lower;
-}
-
 bool names_credential(std::string_view name) {
-  const auto lower = lower_case(name);
+  const auto lower = base::lower_case(name);
   for (const auto* part : {"auth", "token", "secret", "pass", "pwd", "key",
                            "cookie", "sig", "credential", "jwt", "session"})
     if (lower.find(part) != std::string::npos)
@@ -83,10 +76,9 @@ bool names_credential(std::string_view name) {
 std::vector<std::string_view> split(std::string_view list, char separator) {
   std::vector<std::string_view> parts;
   while (!list.empty()) {
-    auto part = list.substr(0, list.find(separator));
+    const auto part = list.substr(0, list.find(separator));
     list.remove_prefix(std::min(list.size(), part.size() + 1));
-    part.remove_prefix(std::min(part.size(), part.find_first_not_of(' ')));
-    parts.push_back(part.substr(0, part.find_last_not_of(' ') + 1));
+    parts.push_back(base::trimmed(part, " "));
   }
   return parts;
 }

@@ -1,9 +1,9 @@
 #include "net/drivers/sql_tokens.hpp"
 
+#include "base/ascii.hpp"
 #include "net/drivers/failure.hpp"
 
 #include <algorithm>
-#include <strings.h>
 
 namespace troupe::net::drivers {
 namespace {
@@ -206,7 +206,7 @@ private:
 } // namespace
 
 bool sql_token::is(const char* wanted) const {
-  return ::strcasecmp(text.c_str(), wanted) == 0;
+  return base::equal_ignoring_case(text, wanted);
 }
 
 std::vector<sql_token> sql_tokens_of(std::span<const sql_piece> source,

@@ -1,5 +1,7 @@
 #include "rules/connectors/rendering.hpp"
 
+#include "base/ascii.hpp"
+
 #include <openssl/sha.h>
 
 #include <cmath>
@@ -111,7 +113,7 @@ std::optional<std::int64_t> integer_in(sql::value x, sql::arena& memory) {
 }
 
 std::optional<bool> boolean_in(sql::value x) {
-  const auto text = lower_case(sql::to_text(x));
+  const auto text = base::lower_case(sql::to_text(x));
   if (text == "true" || text == "1")
     return true;
   if (text == "false" || text == "0")

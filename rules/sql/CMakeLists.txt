@@ -8,7 +8,7 @@ troupe_library(sql)
 troupe_precompile(troupe_sql library)
 target_include_directories(troupe_sql SYSTEM PRIVATE ${PROTOZERO_INCLUDE_DIR})
 target_compile_definitions(troupe_sql PRIVATE ZLIB_CONST)
-target_link_libraries(troupe_sql PRIVATE troupe::protocol OpenSSL::Crypto
+target_link_libraries(troupe_sql PRIVATE troupe::base troupe::protocol OpenSSL::Crypto
   simdjson::simdjson ZLIB::ZLIB troupe_re2 ${UNISTRING_LIBRARY})
 troupe_hot_batch(troupe_sql arena.cpp budget.cpp context.cpp convert.cpp
   evaluate_clauses.cpp evaluate_expressions.cpp functions/arrays.cpp functions/base64.cpp

@@ -1,5 +1,6 @@
 #include "rules/sql/lexer.hpp"
 
+#include "base/ascii.hpp"
 #include "protocol/safe_text.hpp"
 #include "rules/sql/syntax_error.hpp"
 
@@ -23,7 +24,6 @@ constexpr std::string_view symbols[] = {
 
 bool is_digit(char x) { return x >= '0' && x <= '9'; }
 bool is_blank(char x) { return x == ' ' || (x >= '\t' && x <= '\r'); }
-char capital(char x) { return x >= 'a' && x <= 'z' ? x - 'a' + 'A' : x; }
 
 /// Bytes of the name at the start of `text`. Letters of all scripts count, but
 /// not their commas, quotes and spaces, which are pasted by mistake.
@@ -44,9 +44,7 @@ std::size_t word_size(std::string_view text) {
 
 bool token::is(std::string_view spelling) const noexcept {
   return !is_quoted()
-         && std::equal(text.begin(), text.end(), spelling.begin(),
-                       spelling.end(),
-                       [](char a, char b) { return capital(a) == b; });
+         && base::equal_ignoring_case(text, spelling);
 }
 
 bool token::is_reserved() const noexcept {
@@ -120,7 +118,7 @@ void lexer::skip_number() {
     skip_while(is_digit);
   }
   const std::size_t before_exponent = peek(1) == '+' || peek(1) == '-' ? 2 : 1;
-  if (capital(peek()) == 'E' && is_digit(peek(before_exponent))) {
+  if ((peek() == 'e' || peek() == 'E') && is_digit(peek(before_exponent))) {
     at_ += before_exponent;
     skip_while(is_digit);
   }

@@ -2,6 +2,7 @@
 
 #include "auth/placeholders.hpp"
 #include "auth/tenant_name.hpp"
+#include "base/ascii.hpp"
 #include "config/text.hpp"
 #include "protocol/codec.hpp"
 #include "rules/sql/json.hpp"
@@ -60,10 +61,8 @@ struct attribute_expression {
 
 /// Whether the word `jq` is followed by a parenthesis.
 bool calls_jq(std::string_view expression) {
-  std::string text;
-  for (const char c : expression)
-    if (std::isspace(static_cast<unsigned char>(c)) == 0)
-      text += static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  auto text = base::lower_case(expression);
+  std::erase_if(text, [](unsigned char c) { return std::isspace(c) != 0; });
   return text.find("jq(") != std::string::npos;
 }
 

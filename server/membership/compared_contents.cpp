@@ -1,5 +1,6 @@
 #include "server/membership/compared_contents.hpp"
 
+#include "base/ascii.hpp"
 #include "base/text_file.hpp"
 #include "base/toml.hpp"
 #include "base/whole_file.hpp"
@@ -40,17 +41,11 @@ private:
   running_sha256 hash_;
 };
 
-std::string_view without_margins(std::string_view text) {
-  constexpr std::string_view space = " \t\r\n";
-  text.remove_prefix(std::min(text.size(), text.find_first_not_of(space)));
-  return text.substr(0, text.find_last_not_of(space) + 1);
-}
-
 std::vector<std::string_view> significant_lines(std::string_view text) {
   std::vector<std::string_view> lines;
   while (!text.empty()) {
     const auto end = std::min(text.size(), text.find('\n'));
-    if (const auto line = without_margins(text.substr(0, end));
+    if (const auto line = base::trimmed(text.substr(0, end), " \t\r");
         !line.empty() && !line.starts_with('#'))
       lines.push_back(line);
     text.remove_prefix(std::min(text.size(), end + 1));
@@ -72,7 +67,7 @@ std::string resolved_setting(std::string_view key, const std::string& text) {
     content = text; // It is the key itself, or the back end reports the file.
   }
   std::erase(content, '\r');
-  return std::string{without_margins(content)};
+  return std::string{base::trimmed(content, " \t\n")};
 }
 
 /// @param is_backend  Each node runs a back end from its own file, so the paths

@@ -1,12 +1,12 @@
 #include "server/settings/key_command.hpp"
 
+#include "base/ascii.hpp"
 #include "base/text_file.hpp"
 #include "config/text.hpp"
 #include "server/text/text.hpp"
 #include "storage/encryption/key_ring.hpp"
 #include "storage/error.hpp"
 
-#include <boost/algorithm/string/trim.hpp>
 #include <boost/scope_exit.hpp>
 
 #include <algorithm>
@@ -174,7 +174,7 @@ std::string error_output_without_keys(const std::string& output) {
   std::istringstream lines{output};
   std::string shown;
   for (std::string line; std::getline(lines, line);) {
-    boost::algorithm::trim(line);
+    line = std::string{base::trimmed(line, " \t\r")};
     if (!line.empty())
       shown += ' ' + (may_hold_key(line) ? "[a line is hidden]" : line);
   }

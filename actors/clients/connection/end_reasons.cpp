@@ -1,5 +1,6 @@
 #include "actors/clients/connection/end_reasons.hpp"
 
+#include "base/ascii.hpp"
 #include "protocol/codec.hpp"
 
 #include <algorithm>
@@ -40,12 +41,8 @@ std::string word_of(reason_code why) {
   default:
     break;
   }
-  std::string made{protocol::to_string(why)};
-  std::transform(made.begin(), made.end(), made.begin(), [](char c) {
-    return c == ' ' || c == '-'     ? '_'
-           : (c >= 'A' && c <= 'Z') ? static_cast<char>(c - 'A' + 'a')
-                                    : c;
-  });
+  auto made = base::lower_case(protocol::to_string(why));
+  std::ranges::replace_if(made, [](char c) { return c == ' ' || c == '-'; }, '_');
   return made;
 }
 

@@ -1,5 +1,6 @@
 #include "admin/operations/access/api_keys.hpp"
 
+#include "base/ascii.hpp"
 #include "base/secrets.hpp"
 #include "base/text_file.hpp"
 #include "base/wall_time.hpp"
@@ -51,11 +52,6 @@ void keep_rights_of_old_publisher(key_scopes& granted) {
     granted->emplace_back(response_topic_scope);
 }
 
-std::string_view without_blanks(std::string_view text) {
-  text.remove_prefix(std::min(text.size(), text.find_first_not_of(" \t")));
-  return text.substr(0, text.find_last_not_of(" \t") + 1);
-}
-
 /// Reads `role[:scopes][:topics=…][:groups=…]`. A binding ends where the other
 /// one begins, because topics may contain colons.
 base::result<void> read_key_rights(std::string_view text, api_key& key) {
@@ -71,10 +67,10 @@ base::result<void> read_key_rights(std::string_view text, api_key& key) {
   const auto head = text.substr(0, next_binding(0));
   // The role of a tenant has colons of its own.
   const auto tenant_end =
-    without_blanks(head).starts_with("ns:") ? head.find("::") : head.npos;
+    base::trimmed(head).starts_with("ns:") ? head.find("::") : head.npos;
   const auto role_name = head.substr(
     0, head.find(':', tenant_end == head.npos ? 0 : tenant_end + 2));
-  const auto role = scoped_role_from(without_blanks(role_name));
+  const auto role = scoped_role_from(base::trimmed(role_name));
   if (!role) // the text is not quoted, since it may be a part of the secret
     return invalid("the role has to be " + std::string{api_role_names}
                    + "; a secret must not contain a colon");
@@ -82,7 +78,7 @@ base::result<void> read_key_rights(std::string_view text, api_key& key) {
   key.tenant = role->tenant;
   if (role_name.size() < head.size())
     if (auto problem = read_scopes(
-          without_blanks(head.substr(role_name.size() + 1)), key.scopes);
+          base::trimmed(head.substr(role_name.size() + 1)), key.scopes);
         !problem.empty())
       return invalid(std::move(problem));
   for (auto at = head.size(); at < text.size();) {
@@ -224,7 +220,7 @@ std::vector<api_key> read_key_file(std::string_view text,
   std::size_t number = 0;
   while (!text.empty()) {
     const auto end = text.find('\n');
-    const auto line = without_blanks(text.substr(0, end));
+    const auto line = base::trimmed(text.substr(0, end));
     text.remove_prefix(end == std::string_view::npos ? text.size() : end + 1);
     ++number;
     if (line.empty() || line.starts_with('#'))

@@ -7,6 +7,7 @@
 #include "admin/operations/access/totp.hpp"
 #include "admin/operations/access/users.hpp"
 #include "admin/operations/errors.hpp"
+#include "base/ascii.hpp"
 #include "base/secrets.hpp"
 #include "base/wall_time.hpp"
 
@@ -134,7 +135,7 @@ login_result login_attempt::with_directory(const std::string& password,
                                            std::string_view code) {
   const auto typed_name = name_;
   const std::string prefix{person::directory_prefix};
-  name_ = prefix + net::drivers::lower_case(typed_name);
+  name_ = prefix + base::lower_case(typed_name);
   auto locked = find_lock();
   if (locked)
     return std::move(*locked);

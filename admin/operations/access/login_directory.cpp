@@ -3,6 +3,7 @@
 #include "admin/operations/access/people.hpp"
 #include "admin/operations/errors.hpp"
 #include "auth/tenant_name.hpp"
+#include "base/ascii.hpp"
 #include "net/drivers/failure.hpp"
 #include "net/drivers/ldap_text.hpp"
 
@@ -75,7 +76,7 @@ std::string directory_name(const drivers::ldap_entry& user,
                            const std::string& attribute) {
   std::string name;
   for (const auto& value : user.values(attribute))
-    if (auto lower = drivers::lower_case(value); name.empty() || lower < name)
+    if (auto lower = base::lower_case(value); name.empty() || lower < name)
       name = std::move(lower);
   if (!is_user_name(name))
     throw drivers::misconfigured("the entry " + drivers::cited(user.dn)

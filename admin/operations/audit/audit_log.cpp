@@ -6,6 +6,7 @@
 #include "actors/routing/shard_queries.hpp"
 #include "actors/shards/node_storage.hpp"
 #include "admin/operations/audit/audit_cache.hpp"
+#include "base/ascii.hpp"
 #include "base/background_task.hpp"
 #include "base/secrets.hpp"
 #include "base/wall_time.hpp"
@@ -44,13 +45,8 @@ bool is_secret(std::string_view name) {
   if (name.ends_with("password_expired_time"))
     return false;
   // The keys of shadows have any case, as in wifiPassword.
-  const auto is_same_letter = [](char any, char lower) {
-    return (any | 0x20) == lower;
-  };
   return std::any_of(parts.begin(), parts.end(), [&](std::string_view x) {
-    return std::search(name.begin(), name.end(), x.begin(), x.end(),
-                       is_same_letter)
-           != name.end();
+ return base::contains_ignoring_case(name, x);
   });
 }
 

@@ -4,12 +4,11 @@
 #include "admin/operations/devices/device_lookups.hpp"
 #include "admin/operations/devices/device_placement.hpp"
 #include "admin/operations/errors.hpp"
+#include "base/ascii.hpp"
 #include "devices/rotation.hpp"
 #include "devices/topics.hpp"
 #include "protocol/hash.hpp"
 #include "protocol/topic.hpp"
-
-#include <boost/algorithm/string/predicate.hpp>
 
 #include <algorithm>
 #include <chrono>
@@ -76,8 +75,7 @@ std::string similar_attribute_warning(const devices::table_row& row,
     if (added.second.empty() || known.contains(added.first))
       continue;
     for (const auto& other : known)
-      if (boost::algorithm::iequals(other.first, added.first,
-                                    std::locale::classic()))
+      if (base::equal_ignoring_case(other.first, added.first))
         return "Line " + std::to_string(row.line) + " adds the attribute "
                + devices::quoted_value(added.first) + " to a device that has "
                + devices::quoted_value(other.first)

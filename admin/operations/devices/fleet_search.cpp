@@ -7,6 +7,7 @@
 #include "admin/operations/devices/device_lookups.hpp"
 #include "admin/operations/devices/device_view.hpp"
 #include "admin/operations/devices/fleet_reports.hpp"
+#include "base/ascii.hpp"
 #include "devices/job_approval.hpp"
 #include "devices/row_keys.hpp"
 #include "devices/topics.hpp"
@@ -26,16 +27,6 @@ using std::chrono::steady_clock;
 /// How long each of the two scans for devices goes on.
 constexpr std::chrono::milliseconds scan_time{400};
 constexpr std::size_t names_per_scan = 8'192;
-
-/// Ignores the case of ASCII letters.
-bool contains(std::string_view name, std::string_view part) {
-  const auto lower = [](char c) {
-    return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  };
-  return std::search(name.begin(), name.end(), part.begin(), part.end(),
-                     [&lower](char a, char b) { return lower(a) == lower(b); })
-         != name.end();
-}
 
 /// Collects the names of devices, without repeats.
 struct name_search {
@@ -57,7 +48,7 @@ struct name_search {
       if (!page)
         return page.error();
       for (auto& name : page->rows)
-        if (names.size() < request.limit && contains(name, request.text)
+        if (names.size() < request.limit && base::contains_ignoring_case(name, request.text)
             && std::find(names.begin(), names.end(), name) == names.end())
           names.push_back(std::move(name));
       if (page->next.empty())
@@ -121,7 +112,7 @@ json::array group_rows(const actors::device_catalog& catalog,
   const bool is_path = request.text.find('/') != std::string::npos;
   std::vector<std::pair<std::string, const devices::device_group*>> found;
   for (const auto& group : groups)
-    if (contains(is_path ? catalog.path_of(group.id) : group.name,
+    if (base::contains_ignoring_case(is_path ? catalog.path_of(group.id) : group.name,
                  request.text))
       found.emplace_back(catalog.path_of(group.id), &group);
   // The shortest names are the closest matches.
@@ -146,8 +137,8 @@ json::array job_rows(const actors::shared_state& node,
   for (const auto& job : actors::list_jobs(node, request.tenant)) {
     if (rows.size() == request.limit)
       break;
-    if (!contains(job.name(), request.text)
-        && !contains(job.description, request.text))
+    if (!base::contains_ignoring_case(job.name(), request.text)
+        && !base::contains_ignoring_case(job.description, request.text))
       continue;
     json::object row;
     row["id"] = job.name();

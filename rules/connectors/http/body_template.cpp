@@ -1,5 +1,6 @@
 #include "rules/connectors/http/body_template.hpp"
 
+#include "base/ascii.hpp"
 #include "rules/connectors/http/target_template.hpp"
 
 namespace troupe::rules::connectors {
@@ -34,7 +35,7 @@ body_template::body_template(std::string_view source,
                              std::string_view content_type, bool in_array)
   : text_{parse_template(source.empty() ? "${.}" : source, "parameters.body")},
     escapings_(text_.pieces().size(), escaping::none) {
-  const auto type = lower_case(content_type);
+  const auto type = base::lower_case(content_type);
   const bool is_json = type.find("json") != std::string::npos;
   if (in_array && !is_json)
     throw bad_setting{

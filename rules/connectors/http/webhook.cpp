@@ -1,4 +1,5 @@
 // The type `http`: a request for each record, or for a batch of them.
+#include "base/ascii.hpp"
 #include "net/drivers/stream.hpp"
 #include "rules/connectors/connector_types.hpp"
 #include "rules/connectors/http/body_template.hpp"
@@ -46,7 +47,7 @@ using header_templates = std::map<std::string, sql::text_template>;
 header_templates with_headers(header_templates all, const json::object& given,
                               const std::string& where) {
   for (const auto& [written, value] : map_of(given, "headers")) {
-    const auto name = lower_case(written);
+    const auto name = base::lower_case(written);
     const auto place = where + ", " + cited(written);
     if (!is_word(name, "!#$%&'*+-.^_`|~"))
       throw bad_setting{place + ": a name has letters, digits and hyphens"};
@@ -67,7 +68,7 @@ std::vector<std::string> secrets_in(const json::object& given,
   for (const auto& [name, value] : map_of(given, "headers"))
     if (names_credential(name)) // without a scheme such as `Bearer`
       all.push_back(value.substr(value.find(' ') + 1));
-    else if (lower_case(name) != "content-type")
+    else if (base::lower_case(name) != "content-type")
       patterns += ' ' + value;
   for (const auto& credential : credentials_in(target))
     all.emplace_back(credential.second);
@@ -101,8 +102,7 @@ public:
             in_arrays},
       secrets_{secrets_in(parameters, text_of(parameters, "path"))},
       in_arrays_{in_arrays} {
-    for (auto& letter : method_)
-      letter = static_cast<char>(std::toupper(letter));
+    method_ = base::upper_case(method_);
     if (in_arrays && method_ == "GET")
       throw bad_setting{"resource_opts.batch_size: must be 1, since the method "
                         "get has no body"};

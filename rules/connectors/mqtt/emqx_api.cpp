@@ -1,5 +1,6 @@
 #include "rules/connectors/mqtt/emqx_api.hpp"
 
+#include "base/ascii.hpp"
 #include "net/drivers/failure.hpp"
 
 #include <boost/json/parse.hpp>
@@ -47,7 +48,7 @@ base::result<json::object> emqx_api::ask(std::string_view method,
                                          std::string_view target,
                                          std::string body) {
   // libcurl would resolve a client ID such as `..`, and reach another route.
-  const auto path = lower_case(target.substr(0, target.find('?'))) + '/';
+  const auto path = base::lower_case(target.substr(0, target.find('?'))) + '/';
   for (const auto* dots :
        {"/./", "/../", "/%2e/", "/%2e%2e/", "/.%2e/", "/%2e./"})
     if (path.find(dots) != std::string::npos)

@@ -1,5 +1,6 @@
 #include "rules/connectors/redis/redis_action.hpp"
 
+#include "base/ascii.hpp"
 #include "net/drivers/error_codes.hpp"
 #include "rules/connectors/rendering.hpp"
 
@@ -26,8 +27,7 @@ std::string command_name(std::string name) {
   if (name.empty() || name.find_first_of("$ ") != std::string::npos)
     refuse("must be the name of a command, without placeholders, and then each "
            R"(argument, such as ["RPUSH", "readings", "${payload}"])");
-  for (auto& c : name)
-    c = static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
+  name = base::upper_case(name);
   if (name.ends_with("SUBSCRIBE")
       || is_among(name, {"AUTH", "CLIENT", "DISCARD", "EXEC", "HELLO",
                          "MONITOR", "MULTI", "PSYNC", "QUIT", "RESET", "SELECT",

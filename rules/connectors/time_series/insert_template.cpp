@@ -1,5 +1,6 @@
 #include "rules/connectors/time_series/insert_template.hpp"
 
+#include "base/ascii.hpp"
 #include "rules/connectors/connector.hpp"
 #include "rules/connectors/time_series/line_template.hpp"
 
@@ -20,7 +21,7 @@ std::string_view after_insert_into(std::string_view source) {
     source.remove_prefix(
       std::min(source.size(), source.find_first_not_of(blank)));
     demand(source.find_first_of(blank) == word.size()
-             && lower_case(source).starts_with(word),
+             && base::lower_case(source).starts_with(word),
            "begin with INSERT INTO and a table");
     source.remove_prefix(word.size());
   }

@@ -1,4 +1,5 @@
 // The type `iotdb`: rows to `insertRecords` of Apache IoTDB's REST interface.
+#include "base/ascii.hpp"
 #include "protocol/hash.hpp"
 #include "rules/connectors/connector_types.hpp"
 #include "rules/connectors/time_series/rest_dialect.hpp"
@@ -101,7 +102,7 @@ std::string json_string(std::string_view text) {
 std::string path_node(std::string_view name, bool always_quotes = false) {
   // IoTDB accepts `root` in quotes, but then cannot list its devices, and after
   // a crash it discards everything that follows in its write-ahead log.
-  if (name.empty() || has_control(name) || lower_case(name) == "root")
+  if (name.empty() || has_control(name) || base::lower_case(name) == "root")
     throw unfit_output{cited(name) + " cannot be a level of a path"};
   if (!always_quotes && is_word(name)
       && (name.front() < '0' || name.front() > '9'))
@@ -151,7 +152,7 @@ std::string without_backticks(std::string path) {
 /// Empty if there is no such type.
 std::string_view data_type_named(std::string_view name) {
   for (const auto type : data_types)
-    if (lower_case(type) == lower_case(name))
+    if (base::lower_case(type) == base::lower_case(name))
       return type;
   return {};
 }

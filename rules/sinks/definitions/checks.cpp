@@ -1,6 +1,7 @@
 #include "rules/sinks/definitions/checks.hpp"
 
 #include "actors/observation/trace_event.hpp"
+#include "base/ascii.hpp"
 #include "net/drivers/endpoint.hpp"
 #include "rules/connectors/confluent.hpp"
 #include "rules/connectors/connector_types.hpp"
@@ -311,7 +312,7 @@ std::set<std::string> queue_servers_of(const definition& source,
   const bool is_rocketmq = source.id.starts_with("rocketmq:");
   const std::string_view name = is_rocketmq ? "servers" : "bootstrap_hosts";
   const std::uint16_t default_port = is_rocketmq ? 9'876 : 9'092;
-  auto list = connectors::lower_case(text_of(used->settings, name));
+  auto list = base::lower_case(text_of(used->settings, name));
   std::replace(list.begin(), list.end(), ';', ',');
   for (const auto one : connectors::split(list, ','))
     servers.insert(connectors::parse_endpoint(one, default_port, name).text()

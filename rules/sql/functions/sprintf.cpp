@@ -1,5 +1,6 @@
 // The formats of Erlang's io:format: ~Width.Precision.PadControl.
 
+#include "base/ascii.hpp"
 #include "rules/sql/functions/call.hpp"
 #include "rules/sql/json.hpp"
 
@@ -157,10 +158,7 @@ std::string format_integer(const directive& how, value x) {
                    std::to_chars(buffer, std::end(buffer), x.as_integer(),
                                  how.precision_in(2, 36, 10))
                      .ptr};
-  if (how.control == 'B')
-    for (auto& digit : text)
-      digit = static_cast<char>(std::toupper(digit));
-  return text;
+  return how.control == 'B' ? base::upper_case(text) : text;
 }
 
 std::string format_value(const call& in, const directive& how, value x) {
