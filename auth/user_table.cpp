@@ -1,6 +1,7 @@
 #include "auth/user_table.hpp"
 
 #include "auth/tenant_name.hpp"
+#include "base/secrets.hpp"
 #include "protocol/hash.hpp"
 #include "protocol/utf8.hpp"
 
@@ -394,17 +395,13 @@ void user_problems::add(std::size_t line, std::string text) {
 }
 
 std::string escape_name(std::string_view name) {
-  constexpr std::string_view digits = "0123456789ABCDEF";
   std::string made;
   for (std::size_t i = 0; i < name.size(); ++i) {
     const char c = name[i];
     const bool outer = i == 0 || i + 1 == name.size();
     if (is_control(c) || c == ':' || c == '%' || (outer && c == ' ')
         || (i == 0 && c == '#')) {
-      const auto byte = static_cast<unsigned char>(c);
-      made += '%';
-      made += digits[byte >> 4];
-      made += digits[byte & 15];
+      made += '%' + base::to_hex({&c, 1}, base::hex_case::upper);
     } else {
       made += c;
     }

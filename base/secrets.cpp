@@ -1,36 +1,25 @@
 #include "base/secrets.hpp"
 
+#include <boost/algorithm/hex.hpp>
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 #include <openssl/rand.h>
 #include <openssl/sha.h>
 
+#include <algorithm>
+#include <cassert>
 #include <charconv>
 #include <stdexcept>
+#include <utility>
 
 namespace troupe::base {
 
 namespace {
 
-constexpr std::string_view letters =
-  "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
 const unsigned char* raw(std::string_view x) noexcept {
   return reinterpret_cast<const unsigned char*>(x.data());
-}
-
-/// The six bits of one letter, or -1.
-int bits_of(char c, base64 form) noexcept {
-  if (c >= 'A' && c <= 'Z')
-    return c - 'A';
-  if (c >= 'a' && c <= 'z')
-    return c - 'a' + 26;
-  if (c >= '0' && c <= '9')
-    return c - '0' + 52;
-  if (c == '+' || (c == '.' && form == base64::adapted))
-    return 62;
-  return c == '/' ? 63 : -1;
 }
 
 /// With the result of a function such as `EVP_sha256`, OpenSSL looks the
@@ -149,64 +138,63 @@ std::string pbkdf2(hmac_hash with, std::string_view password,
 }
 
 std::string to_base64(std::string_view bytes, base64 form) {
-  std::string made;
-  made.reserve((bytes.size() + 2) / 3 * 4);
-  for (std::size_t i = 0; i < bytes.size(); i += 3) {
-    const auto left = std::min<std::size_t>(3, bytes.size() - i);
-    std::uint32_t word = 0;
-    for (std::size_t k = 0; k < 3; ++k)
-      word = word << 8 | (k < left ? raw(bytes)[i + k] : 0U);
-    for (std::size_t k = 0; k < 4; ++k)
-      if (k <= left)
-        made += letters[word >> (18 - 6 * k) & 63];
-      else if (form == base64::padded)
-        made += '=';
-  }
+  std::string made((bytes.size() + 2) / 3 * 4, '\0');
+  // It also writes the zero that ends a string.
+  EVP_EncodeBlock(reinterpret_cast<unsigned char*>(made.data()), raw(bytes),
+                  static_cast<int>(bytes.size()));
+  if (form == base64::unpadded || form == base64::adapted)
+    std::erase(made, '=');
   if (form == base64::adapted)
-    for (auto& c : made)
-      if (c == '+')
-        c = '.';
+    std::ranges::replace(made, '+', '.');
   return made;
 }
 
 std::optional<std::string> from_base64(std::string_view text, base64 form) {
-  if (form == base64::padded) {
-    if (text.size() % 4 != 0)
-      return std::nullopt;
-    for (int i = 0; i < 2 && text.ends_with('='); ++i)
-      text.remove_suffix(1);
+  if (text.empty())
+    return std::string{};
+  if (form == base64::unpadded || form == base64::adapted) {
+    std::string padded{text};
+    if (form == base64::adapted)
+      std::ranges::replace(padded, '.', '+');
+    padded.resize((text.size() + 3) / 4 * 4, '=');
+    return text.ends_with('=') ? std::nullopt
+                               : from_base64(padded, base64::padded);
   }
-  if (text.size() % 4 == 1)
+  std::string made(text.size() / 4 * 3, '\0');
+  const auto size =
+    EVP_DecodeBlock(reinterpret_cast<unsigned char*>(made.data()), raw(text),
+                    static_cast<int>(text.size()));
+  // OpenSSL skips blanks and hyphens at the ends, and takes = anywhere for zero
+  // bits. The surplus bits are in the byte that the first = stands for.
+  const auto padding = text.size() - std::min(text.find('='), text.size());
+  if (text.size() % 4 != 0 || std::cmp_not_equal(size, made.size())
+      || padding > 2 || (padding != 0 && !text.ends_with('='))
+      || (padding != 0 && form != base64::lenient
+          && made[made.size() - padding] != '\0'))
     return std::nullopt;
-  std::string made;
-  made.reserve(text.size() / 4 * 3 + 2);
-  std::uint32_t word = 0;
-  int held = 0; // bits of `word` that are not written yet
-  for (const char c : text) {
-    const int bits = bits_of(c, form);
-    if (bits < 0)
-      return std::nullopt;
-    word = (word << 6 | static_cast<std::uint32_t>(bits)) & 0xFFFF;
-    held += 6;
-    if (held >= 8) {
-      held -= 8;
-      made += static_cast<char>(word >> held & 0xFF);
-    }
-  }
-  if ((word & ((1U << held) - 1)) != 0)
-    return std::nullopt;
+  made.resize(made.size() - padding);
   return made;
 }
 
-std::string to_hex(std::string_view bytes) {
-  constexpr std::string_view digits = "0123456789abcdef";
-  std::string made;
-  for (const auto c : bytes) {
-    const auto byte = static_cast<unsigned char>(c);
-    made += digits[byte >> 4];
-    made += digits[byte & 15];
-  }
+std::string to_hex(std::string_view bytes, hex_case letters) {
+  std::string made(2 * bytes.size(), '\0');
+  if (letters == hex_case::upper)
+    boost::algorithm::hex(bytes.begin(), bytes.end(), made.begin());
+  else
+    boost::algorithm::hex_lower(bytes.begin(), bytes.end(), made.begin());
   return made;
+}
+
+void append_hex(std::string& to, std::uint64_t number, std::size_t digits,
+                hex_case letters) {
+  std::array<char, 16> all{};
+  assert(digits == all.size() || (digits < all.size() && number >> 4 * digits == 0));
+  const auto* const first = &number;
+  if (letters == hex_case::upper)
+    boost::algorithm::hex(first, first + 1, all.begin());
+  else
+    boost::algorithm::hex_lower(first, first + 1, all.begin());
+  to.append(all.end() - digits, digits);
 }
 
 std::optional<std::string> from_hex(std::string_view text) {

@@ -1,5 +1,5 @@
 #pragma once
-// Digests, base64 and random bytes, over OpenSSL; all of it thread-safe.
+// Digests, Base64, hex digits and random bytes; all of it thread-safe.
 
 #include <array>
 #include <cstdint>
@@ -63,14 +63,18 @@ enum class base64 : std::uint8_t {
   padded,   ///< RFC 4648 section 4, with its `=`
   unpadded, ///< the same without `=`, as in PHC strings
   adapted,  ///< without `=` and with `.` for `+`, as passlib writes PBKDF2
+  lenient,  ///< `padded`, but surplus bits are ignored, as in EMQX
 };
 std::string to_base64(std::string_view bytes, base64 form);
 /// Takes exactly the texts that `to_base64` makes; with `adapted` also `+`.
-/// @returns none if `text` is anything else, surplus bits included.
+/// @returns none for anything else, and for surplus bits unless `lenient`.
 std::optional<std::string> from_base64(std::string_view text, base64 form);
 
-/// Lower-case.
-std::string to_hex(std::string_view bytes);
+enum class hex_case : std::uint8_t { lower, upper };
+std::string to_hex(std::string_view bytes, hex_case letters = hex_case::lower);
+/// Appends exactly `digits` digits, which `number` must fit into.
+void append_hex(std::string& to, std::uint64_t number, std::size_t digits,
+                hex_case letters = hex_case::lower);
 std::optional<std::string> from_hex(std::string_view text);
 
 /// Digits alone, without sign or space. @returns none beyond 32 bits.

@@ -1,6 +1,7 @@
 #include "config/text.hpp"
 
 #include "base/ascii.hpp"
+#include "base/secrets.hpp"
 
 #include <algorithm>
 #include <arpa/inet.h>
@@ -295,14 +296,13 @@ std::optional<double> read_number(std::string_view text) {
 std::string print(double value) { return to_text(value); }
 
 std::string quoter::operator()(std::string_view text) const {
-  constexpr std::string_view hex = "0123456789ABCDEF";
   std::string result = "\"";
   for (const char c : text) {
     const auto byte = static_cast<unsigned char>(c);
     if (c == '"' || c == '\\')
       result.append({'\\', c});
     else if (byte < 0x20 || byte == 0x7F)
-      result.append("\\u00").append({hex[byte >> 4U], hex[byte & 0xFU]});
+      base::append_hex(result.append("\\u"), byte, 4, base::hex_case::upper);
     else
       result += c;
   }

@@ -1,5 +1,7 @@
 #include "devices/receipt.hpp"
 
+#include "base/secrets.hpp"
+
 #include <boost/json/object.hpp>
 #include <boost/json/serialize.hpp>
 
@@ -19,14 +21,11 @@ bool read_receipt_half(std::string_view digits, std::uint64_t& to) noexcept {
 } // namespace
 
 std::string receipt_id::text() const {
-  constexpr std::string_view digits = "0123456789ABCDEF";
-  std::string made(text_size, '0');
-  for (std::size_t i = 0; i < receipt_half_digits; ++i) {
-    const auto shift = 4 * (receipt_half_digits - 1 - i);
-    made[i] = digits[(high >> shift) & 15U];
-    made[receipt_half_digits + i] = digits[(low >> shift) & 15U];
-  }
-  return made;
+  std::string made;
+ made.reserve(text_size);
+ for (const auto half : {high, low})
+ base::append_hex(made, half, receipt_half_digits, base::hex_case::upper);
+ return made;
 }
 
 std::optional<receipt_id> receipt_id::parse(std::string_view text) noexcept {

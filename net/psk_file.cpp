@@ -1,39 +1,10 @@
 #include "net/psk_file.hpp"
 
+#include "base/secrets.hpp"
 #include "base/text_file.hpp"
 #include "net/tls_context.hpp"
 
-#include <optional>
-
 namespace troupe::net {
-
-namespace {
-
-std::optional<unsigned> digit(char c) {
-  if (c >= '0' && c <= '9')
-    return static_cast<unsigned>(c - '0');
-  if (c >= 'a' && c <= 'f')
-    return static_cast<unsigned>(c - 'a' + 10);
-  if (c >= 'A' && c <= 'F')
-    return static_cast<unsigned>(c - 'A' + 10);
-  return std::nullopt;
-}
-
-std::optional<psk_table::key> from_hex(std::string_view text) {
-  if (text.size() % 2 != 0)
-    return std::nullopt;
-  psk_table::key made;
-  for (std::size_t i = 0; i < text.size(); i += 2) {
-    const auto high = digit(text[i]);
-    const auto low = digit(text[i + 1]);
-    if (!high || !low)
-      return std::nullopt;
-    made.push_back(static_cast<std::uint8_t>(*high * 16 + *low));
-  }
-  return made;
-}
-
-} // namespace
 
 psk_table psk_table::parse(std::string_view text, const std::string& file) {
   constexpr std::size_t shortest_key = 16;
@@ -60,11 +31,11 @@ psk_table psk_table::parse(std::string_view text, const std::string& file) {
       wrong(base::not_utf8);
       continue;
     }
-    auto key = from_hex(line.substr(colon + 1));
+    const auto key = base::from_hex(line.substr(colon + 1));
     if (!key || key->size() < shortest_key || key->size() > longest_key)
       wrong("the key after the colon is not 16 to 64 bytes in hex, such as the "
             "output of openssl rand -hex 32");
-    else if (!made.keys_.emplace(line.substr(0, colon), std::move(*key)).second)
+    else if (!made.keys_.emplace(line.substr(0, colon), psk_table::key(key->begin(), key->end())).second)
       wrong("the identity appears twice");
   }
   if (!problems.empty())

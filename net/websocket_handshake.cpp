@@ -1,11 +1,11 @@
 #include "net/websocket_handshake.hpp"
 
 #include "base/ascii.hpp"
+#include "base/secrets.hpp"
 
 #include <boost/beast/http/empty_body.hpp>
 #include <boost/beast/http/parser.hpp>
 #include <boost/beast/http/rfc7230.hpp>
-#include <openssl/evp.h>
 
 #include <algorithm>
 #include <array>
@@ -80,25 +80,15 @@ bool lists(const request& in, http::field name, beast::string_view token) {
 
 /// 4.1: 16 bytes in base64.
 bool is_key(std::string_view text) {
-  constexpr std::string_view digits =
-    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-  return text.size() == 24 && text.ends_with("==")
-         && text.substr(0, 22).find_first_not_of(digits)
-              == std::string_view::npos;
+  const auto bytes = base::from_base64(text, base::base64::lenient);
+ return bytes && bytes->size() == 16;
 }
 
 /// Sec-WebSocket-Accept (4.2.2): SHA-1 of key and GUID, in base64.
 std::string accept_value(std::string_view key) {
   std::string text{key};
   text += "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
-  std::array<unsigned char, EVP_MAX_MD_SIZE> digest{};
-  unsigned size = 0;
-  EVP_Digest(text.data(), text.size(), digest.data(), &size, EVP_sha1(),
-             nullptr);
-  std::array<unsigned char, EVP_MAX_MD_SIZE * 2> encoded{};
-  const auto written =
-    EVP_EncodeBlock(encoded.data(), digest.data(), static_cast<int>(size));
-  return {encoded.begin(), encoded.begin() + written};
+  return base::to_base64(base::digest_of(base::hmac_hash::sha1, text), base::base64::padded);
 }
 
 /// The target without query, and without scheme and host if it has them.

@@ -1,4 +1,4 @@
-troupe_library(protocol DEPENDS Boost::headers)
+troupe_library(protocol DEPENDS Boost::headers troupe::base)
 troupe_hot_batch(troupe_protocol decode_publish.cpp)
 troupe_hot_batch(troupe_protocol block_cache.cpp client_session.cpp decode_connect.cpp
   decode_control.cpp decode_server.cpp decode_subscribe.cpp encode_client.cpp

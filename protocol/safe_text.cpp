@@ -1,5 +1,6 @@
 #include "protocol/safe_text.hpp"
 
+#include "base/secrets.hpp"
 #include "protocol/topic.hpp"
 
 #include <algorithm>
@@ -61,15 +62,10 @@ bool is_safe(std::uint32_t code) {
   });
 }
 
-void add_hex(std::string& to, std::uint32_t code, unsigned digits) {
-  while (digits-- > 0)
-    to += "0123456789abcdef"[code >> 4U * digits & 15U];
-}
-
 void add_json_escape(std::string& to, std::uint32_t code) {
   const auto unit = [&](std::uint32_t x) {
     to += "\\u";
-    add_hex(to, x, 4);
+    base::append_hex(to, x, 4);
   };
   if (code < 0x10000)
     return unit(code);
@@ -98,7 +94,7 @@ std::string printable(std::string_view text) {
   copy_safe(made, text, [](std::string& to, std::uint32_t code, bool) {
     const unsigned digits = code < 0x100 ? 2 : code < 0x10000 ? 4 : 8;
     to += digits == 2 ? "\\x" : digits == 4 ? "\\u" : "\\U";
-    add_hex(to, code, digits);
+    base::append_hex(to, code, digits);
   });
   return made;
 }

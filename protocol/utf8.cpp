@@ -1,5 +1,6 @@
 #include "protocol/utf8.hpp"
 
+#include "base/secrets.hpp"
 #include "protocol/topic.hpp"
 
 #include <cstring>
@@ -118,13 +119,12 @@ std::size_t character_count(std::string_view text) noexcept {
 }
 
 std::string escape_invalid_bytes(std::string_view text) {
-  constexpr std::string_view hex_digits = "0123456789ABCDEF";
   std::string escaped;
   while (!text.empty()) {
     const auto* at = reinterpret_cast<const std::uint8_t*>(text.data());
     const auto size = *at == '%' ? 0 : character_size(at, text.size());
     if (size == 0)
-      escaped.append({'%', hex_digits[*at >> 4U], hex_digits[*at & 0x0FU]});
+      escaped += '%' + base::to_hex(text.substr(0, 1), base::hex_case::upper);
     escaped.append(text.substr(0, size));
     text.remove_prefix(size == 0 ? 1 : size);
   }

@@ -1,5 +1,6 @@
 #include "actors/observation/trace_event.hpp"
 
+#include "base/secrets.hpp"
 #include "protocol/safe_text.hpp"
 #include "protocol/topic.hpp"
 
@@ -8,23 +9,10 @@
 
 namespace troupe::actors {
 
-namespace {
-
-constexpr std::string_view digits = "0123456789abcdef";
-
-void hex(std::string& to, protocol::bytes_view bytes) {
-  for (const auto byte : bytes) {
-    to += digits[byte >> 4U];
-    to += digits[byte & 15U];
-  }
-}
-
-} // namespace
 
 std::string hex_of(std::uint64_t value) {
-  std::string made(16, '0');
-  for (std::size_t i = 16; i-- > 0; value >>= 4U)
-    made[i] = digits[value & 15U];
+  std::string made;
+ base::append_hex(made, value, 16);
   return made;
 }
 
@@ -87,7 +75,7 @@ trace_event& trace_event::payload(protocol::bytes_view what, bool as_hex,
   if (as_hex || !protocol::is_valid_utf8(chars)) {
     name_of("payload_hex");
     line_ += '"';
-    hex(line_, shown);
+    line_ += base::to_hex(chars);
     line_ += '"';
   } else {
     text("payload", chars);

@@ -445,11 +445,7 @@ void http_publisher::take_answers() {
 }
 
 void http_publisher::append_id(std::string& to, std::uint64_t number) const {
-  constexpr std::string_view digits = "0123456789ABCDEF";
-  std::array<char, 16> made{};
-  for (std::size_t i = 16; i-- != 0; number >>= 4)
-    made[i] = digits[number & 15];
-  to.append(ids_begin_).append(made.data(), made.size());
+  base::append_hex(to.append(ids_begin_), number, 16, base::hex_case::upper);
 }
 
 unsigned http_publisher::append_result(std::string& to, const request& of,

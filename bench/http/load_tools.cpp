@@ -1,3 +1,4 @@
+#include "base/secrets.hpp"
 #include "load_tools.hpp"
 
 #include <arpa/inet.h>
@@ -37,21 +38,6 @@ void write_all(int fd, std::string_view data) {
     pollfd room{fd, POLLOUT, 0};
     ::poll(&room, 1, -1);
   }
-}
-
-std::string base64(std::string_view in) {
-  constexpr std::string_view digits =
-    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-  std::string made;
-  for (std::size_t i = 0; i < in.size(); i += 3) {
-    unsigned bits = 0;
-    for (std::size_t k = 0; k < 3; ++k)
-      bits = bits << 8
-             | (i + k < in.size() ? static_cast<unsigned char>(in[i + k]) : 0U);
-    for (std::size_t k = 0; k < 4; ++k)
-      made += i + k <= in.size() ? digits[bits >> (18 - 6 * k) & 63] : '=';
-  }
-  return made;
 }
 
 double cpu_of(int pid) {
@@ -95,7 +81,7 @@ std::string post_of(std::string_view path, std::string_view key,
   std::string made{"POST "};
   made += path;
   made += " HTTP/1.1\r\nHost: localhost\r\nAuthorization: Basic ";
-  made += base64(key);
+  made += troupe::base::to_base64(key, troupe::base::base64::padded);
   made += "\r\nContent-Type: application/json\r\nContent-Length: ";
   made += std::to_string(body.size());
   made += "\r\n\r\n";

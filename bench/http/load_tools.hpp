@@ -9,7 +9,6 @@ int connect_to(int port);
 void write_all(int fd, std::string_view data);
 /// @returns false: there is nothing now. @throws std::runtime_error at the end
 bool read_some(int fd, std::string& to);
-std::string base64(std::string_view in);
 /// Seconds of processor time that a process has had.
 double cpu_of(int pid);
 /// Bytes of the answer at the front; 0: it is not whole.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cassert>
+#include <charconv>
 
 namespace troupe::cli {
 
@@ -332,15 +333,10 @@ private:
       fail("a quoted text has an unknown escape sequence; write a backslash as "
            "\\\\");
     unsigned code = 0;
-    for (int i = 0; i != 4; ++i) {
-      const auto digit =
-        std::string_view{"0123456789abcdef"}.find(static_cast<char>(
-          peek() >= 'A' && peek() <= 'F' ? peek() + 32 : peek()));
-      if (digit == std::string_view::npos || at_ == text_.size())
-        fail("\\u needs four hexadecimal digits");
-      code = code * 16 + static_cast<unsigned>(digit);
-      ++at_;
-    }
+    const auto digits = text_.substr(at_, 4);
+ if (std::from_chars(digits.begin(), digits.end(), code, 16).ptr - digits.begin() != 4)
+ fail("\\u needs four hexadecimal digits");
+ at_ += digits.size();
     return utf8_of(code);
   }
 

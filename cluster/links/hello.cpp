@@ -1,5 +1,6 @@
 #include "cluster/links/hello.hpp"
 
+#include "base/secrets.hpp"
 #include "protocol/safe_text.hpp"
 
 #include <algorithm>
@@ -77,13 +78,7 @@ std::string who(const hello& x) {
 }
 
 std::string to_string(const cluster_id& x) {
-  static constexpr char digits[] = "0123456789abcdef";
-  std::string made;
-  for (const auto byte : x) {
-    made += digits[byte >> 4];
-    made += digits[byte & 15];
-  }
-  return made;
+  return base::to_hex({reinterpret_cast<const char*>(x.data()), x.size()});
 }
 
 std::optional<std::uint16_t> common_version(const hello& a,

@@ -1,6 +1,7 @@
 #include "net/drivers/ldap_text.hpp"
 
 #include "base/ascii.hpp"
+#include "base/secrets.hpp"
 #include "net/drivers/settings.hpp"
 
 #include <charconv>
@@ -19,8 +20,7 @@ std::string hex_escaped(std::string_view text, std::string_view special) {
       continue;
     }
     escaped += '\\';
-    escaped += "0123456789abcdef"[byte >> 4];
-    escaped += "0123456789abcdef"[byte & 15];
+    base::append_hex(escaped, byte, 2);
   }
   return escaped;
 }

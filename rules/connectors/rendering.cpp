@@ -1,8 +1,7 @@
 #include "rules/connectors/rendering.hpp"
 
 #include "base/ascii.hpp"
-
-#include <openssl/sha.h>
+#include "base/secrets.hpp"
 
 #include <cmath>
 
@@ -143,13 +142,11 @@ void append_backslashed(std::string& out, std::string_view text,
 }
 
 std::string fingerprint(std::string_view text) {
-  unsigned char digest[SHA256_DIGEST_LENGTH];
-  SHA256(reinterpret_cast<const unsigned char*>(text.data()), text.size(),
-         digest);
-  std::string digits;
-  for (const auto byte : std::span{digest}.first(16))
-    digits += "0123456789abcdef"[byte & 15];
-  return digits;
+  const auto digest = base::sha256(text);
+ std::string digits;
+ for (const auto byte : std::span{digest}.first(16))
+ base::append_hex(digits, byte & 15U, 1);
+ return digits;
 }
 
 } // namespace troupe::rules::connectors

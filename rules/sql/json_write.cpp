@@ -1,3 +1,4 @@
+#include "base/secrets.hpp"
 #include "rules/sql/json.hpp"
 
 #include <algorithm>
@@ -12,11 +13,10 @@ namespace {
 void append_escape(std::string& out, char byte) {
   constexpr std::string_view named = "\"\\\b\f\n\r\t";
   constexpr std::string_view names = "\"\\bfnrt";
-  constexpr std::string_view digits = "0123456789abcdef";
   if (const auto at = named.find(byte); at != std::string_view::npos)
     out += {'\\', names[at]};
   else
-    out += {'\\', 'u', '0', '0', digits[byte >> 4], digits[byte & 15]};
+    base::append_hex(out.append("\\u"), static_cast<unsigned char>(byte), 4);
 }
 
 /// Of text that starts beyond ASCII. @returns how many bytes it took.

@@ -1,5 +1,6 @@
 #include "server/membership/cluster_entry.hpp"
 
+#include "base/secrets.hpp"
 #include "cluster/links/beginning.hpp"
 #include "cluster/links/setting_list.hpp"
 #include "cluster/members/growth.hpp"
@@ -146,12 +147,10 @@ shard_layout layout_to_found(const config::settings& from,
 std::optional<cluster::links::cluster_id>
 read_cluster_id(const std::string& hex) {
   cluster::links::cluster_id made{};
-  if (hex.size() != 2 * made.size()
-      || hex.find_first_not_of("0123456789abcdef") != std::string::npos)
-    return std::nullopt;
-  for (std::size_t i = 0; i < made.size(); ++i)
-    made[i] =
-      static_cast<std::uint8_t>(std::stoul(hex.substr(2 * i, 2), nullptr, 16));
+  const auto bytes = base::from_hex(hex);
+ if (!bytes || bytes->size() != made.size() || base::to_hex(*bytes) != hex)
+ return std::nullopt;
+ std::ranges::copy(*bytes, made.begin());
   return made;
 }
 

@@ -1,3 +1,4 @@
+#include "base/secrets.hpp"
 #include "protocol/topic.hpp"
 #include "shard/devices/device_codec.hpp"
 #include "shard/log/raft_records.hpp"
@@ -21,13 +22,7 @@ std::span<const std::uint8_t> as_bytes(std::string_view x) {
 
 std::string hex(std::string_view x) {
   static constexpr std::size_t shown = 40;
-  static constexpr char digits[] = "0123456789abcdef";
-  std::string out;
-  for (const auto c : x.substr(0, shown)) {
-    out.push_back(digits[static_cast<unsigned char>(c) >> 4]);
-    out.push_back(digits[static_cast<unsigned char>(c) & 15]);
-  }
-  return x.size() > shown ? out + "..." : out;
+  return base::to_hex(x.substr(0, shown)) + (x.size() > shown ? "..." : "");
 }
 
 record_error about(row_family family, std::string_view key,

@@ -22,7 +22,8 @@ ROWS = [["cli"],
         ["shard", "auth"],
         ["devices"],
         ["config", "storage", "net"],
-        ["protocol", "base"]]
+        ["protocol"],
+        ["base"]]
 ROW_OF = {folder: number for number, row in enumerate(ROWS) for folder in row}
 WITH_CONFIG = ["cli", "admin", "server"]
 LAYERS = {"cluster": ["links", "raft", "members"], "rules": ["sql", "connectors", "sinks"]}

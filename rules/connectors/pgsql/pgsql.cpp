@@ -1,5 +1,6 @@
 // PostgreSQL: a batch is one transaction of two round trips, three with COPY.
 
+#include "base/secrets.hpp"
 #include "net/drivers/pgsql_client.hpp"
 #include "rules/connectors/connector_types.hpp"
 #include "rules/connectors/database/database.hpp"
@@ -65,10 +66,7 @@ bool is_true(const pgsql_result& result, int column) {
 
 void append_copy_bytes(std::string& out, const std::string& bytes) {
   out += "\\\\x";
-  for (const unsigned char byte : bytes) {
-    out += "0123456789abcdef"[byte >> 4];
-    out += "0123456789abcdef"[byte & 15];
-  }
+  out += base::to_hex(bytes);
 }
 
 void append_copy_text(std::string& out, const std::string& text) {

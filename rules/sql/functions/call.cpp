@@ -1,5 +1,6 @@
 #include "rules/sql/functions/call.hpp"
 
+#include "base/secrets.hpp"
 #include "rules/sql/json.hpp"
 
 namespace troupe::rules::sql {
@@ -102,14 +103,7 @@ std::span<const value> split_at(std::string_view text, char separator,
 
 std::string to_hex(std::string_view bytes, bool in_capitals) {
   check_text_size(2 * bytes.size());
-  const char* digits = in_capitals ? "0123456789ABCDEF" : "0123456789abcdef";
-  std::string hex;
-  hex.reserve(2 * bytes.size());
-  for (const unsigned char byte : bytes) {
-    hex += digits[byte >> 4];
-    hex += digits[byte & 15];
-  }
-  return hex;
+  return base::to_hex(bytes, in_capitals ? base::hex_case::upper : base::hex_case::lower);
 }
 
 } // namespace troupe::rules::sql

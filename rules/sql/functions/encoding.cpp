@@ -1,12 +1,12 @@
 // Values as bytes and bytes as text, and back.
 
+#include "base/secrets.hpp"
 #include "rules/sql/functions/base64.hpp"
 #include "rules/sql/functions/call.hpp"
 #include "rules/sql/functions/erlang_term.hpp"
 #include "rules/sql/json.hpp"
 
 #include <cctype>
-#include <charconv>
 
 namespace troupe::rules::sql {
 
@@ -25,17 +25,11 @@ value hex_decode(const call& in) {
   if (!digits.starts_with(hex_prefix(in)))
     fail("the text does not start with the prefix");
   digits.remove_prefix(hex_prefix(in).size());
-  std::string bytes;
-  while (!digits.empty()) {
-    const auto count = 2 - digits.size() % 2; // as if an odd number led with 0
-    unsigned char byte = 0;
-    if (std::from_chars(digits.data(), digits.data() + count, byte, 16).ptr
-        != digits.data() + count)
-      fail("the text is not hexadecimal");
-    bytes += static_cast<char>(byte);
-    digits.remove_prefix(count);
-  }
-  return in.result(bytes);
+  // An odd number of digits begins with 0.
+ const auto bytes = base::from_hex(std::string(digits.size() % 2, '0').append(digits));
+ if (!bytes)
+ fail("the text is not hexadecimal");
+ return in.result(*bytes);
 }
 
 constexpr std::string_view base64_options = "urlsafe, no_padding";
