@@ -2,6 +2,7 @@
 
 #include "base/text_file.hpp"
 #include "base/time_text.hpp"
+#include "base/utf8.hpp"
 
 #include <boost/json.hpp>
 

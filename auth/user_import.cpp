@@ -5,7 +5,7 @@
 #include "base/cell_meaning.hpp"
 #include "base/csv_file.hpp"
 #include "base/tenant_name.hpp"
-#include "base/text_file.hpp"
+#include "base/utf8.hpp"
 
 #include <algorithm>
 #include <unordered_map>

@@ -1,5 +1,6 @@
 #include "base/text_file.hpp"
 
+#include "base/utf8.hpp"
 #include "base/whole_file.hpp"
 
 #include <algorithm>
@@ -24,43 +25,6 @@ bool has_zeros_from(std::string_view bytes, std::size_t first) {
     if ((bytes[i] == '\0') != (i % 2 == first))
       return false;
   return true;
-}
-
-/// Bytes of the character that `text` begins with; 0: it is ill-formed.
-std::size_t character_size(std::string_view text) {
-  const auto lead = static_cast<unsigned char>(text.front());
-  if (lead < 0x80)
-    return 1;
-  const std::size_t size = (lead & 0xE0U) == 0xC0U   ? 2
-                           : (lead & 0xF0U) == 0xE0U ? 3
-                           : (lead & 0xF8U) == 0xF0U ? 4
-                                                     : 0;
-  if (size == 0 || size > text.size())
-    return 0;
-  std::uint32_t code = lead & (0x7FU >> size);
-  for (std::size_t i = 1; i < size; ++i) {
-    const auto byte = static_cast<unsigned char>(text[i]);
-    if ((byte & 0xC0U) != 0x80U)
-      return 0;
-    code = code << 6U | (byte & 0x3FU);
-  }
-  // Longer than needed, a surrogate, or past the last character.
-  constexpr std::array<std::uint32_t, 5> least = {0, 0, 0x80, 0x800, 0x10000};
-  const bool bad = code < least.at(size) || (code >= 0xD800 && code <= 0xDFFF)
-                   || code > 0x10FFFF;
-  return bad ? 0 : size;
-}
-
-/// Bytes in front of the first that is ill-formed.
-std::size_t well_formed(std::string_view text) {
-  std::size_t at = 0;
-  while (at != text.size()) {
-    const auto size = character_size(text.substr(at));
-    if (size == 0)
-      break;
-    at += size;
-  }
-  return at;
 }
 
 } // namespace
@@ -112,16 +76,14 @@ std::string read_text_file(const std::filesystem::path& path,
   }
 }
 
-bool is_utf8(std::string_view text) { return well_formed(text) == text.size(); }
-
 std::size_t line_not_utf8(std::string_view text) {
-  const auto good = well_formed(text);
-  if (good == text.size())
+  if (is_utf8(text))
     return 0;
-  const auto before = text.substr(0, good);
-  return 1
-         + static_cast<std::size_t>(
-           std::count(before.begin(), before.end(), '\n'));
+  const auto line_end = text.contains('\n') ? '\n' : '\r';
+  std::size_t number = 1;
+  for (; is_utf8(text.substr(0, text.find(line_end))); ++number)
+    text.remove_prefix(text.find(line_end) + 1);
+  return number;
 }
 
 } // namespace troupe::base

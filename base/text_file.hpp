@@ -37,9 +37,6 @@ std::string text_of_lines(std::string bytes);
 std::string read_text_file(const std::filesystem::path& path,
                            std::uint64_t limit);
 
-/// Whether the bytes are well-formed UTF-8; U+0000 is.
-bool is_utf8(std::string_view text);
-
 /// @returns the first line, from 1, that is not UTF-8, or 0.
 std::size_t line_not_utf8(std::string_view text);
 

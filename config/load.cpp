@@ -2,6 +2,7 @@
 
 #include "base/ascii.hpp"
 #include "base/text_file.hpp"
+#include "base/utf8.hpp"
 #include "config/nearest.hpp"
 #include "config/rules.hpp"
 #include "config/schema.hpp"

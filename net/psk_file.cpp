@@ -2,6 +2,7 @@
 
 #include "base/secrets.hpp"
 #include "base/text_file.hpp"
+#include "base/utf8.hpp"
 #include "net/tls_context.hpp"
 
 namespace troupe::net {

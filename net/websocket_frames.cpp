@@ -1,6 +1,6 @@
 #include "net/websocket_frames.hpp"
 
-#include "protocol/topic.hpp"
+#include "base/utf8.hpp"
 
 #include <algorithm>
 #include <bit>
@@ -44,18 +44,6 @@ std::uint32_t turned(std::uint32_t mask, std::size_t n) {
 bool may_be_sent(std::uint16_t code) {
   return (code >= 1'000 && code <= 1'003) || (code >= 1'007 && code <= 1'014)
          || (code >= 3'000 && code <= 4'999);
-}
-
-/// As MQTT has it, but that U+0000 is allowed.
-bool is_utf8(std::string_view text) {
-  while (true) {
-    const auto part = text.substr(0, text.find('\0'));
-    if (!protocol::is_valid_utf8(part))
-      return false;
-    if (part.size() == text.size())
-      return true;
-    text.remove_prefix(part.size() + 1);
-  }
 }
 
 bool refuse_frame(websocket_step& step, websocket_close code,
@@ -256,7 +244,7 @@ void websocket_reader::finish_close(std::string_view body,
     return;
   }
   body.remove_prefix(2);
-  if (!is_utf8(body)) { // 8.1
+  if (!base::is_utf8(body)) { // 8.1
     refuse_frame(step, websocket_close::bad_payload,
                  "a close frame whose reason is not UTF-8");
     return;

@@ -1,7 +1,7 @@
 #include "protocol/safe_text.hpp"
 
 #include "base/secrets.hpp"
-#include "protocol/topic.hpp"
+#include "base/utf8.hpp"
 
 #include <algorithm>
 #include <array>
@@ -25,11 +25,8 @@ character first_of(std::string_view text) {
   const auto first = byte(0);
   if (first < 0x80)
     return {first, 1};
-  const std::size_t size = first >= 0xF0 ? 4 : first >= 0xE0 ? 3 : 2;
-  if (size > text.size())
-    return {first, 0};
-  // Overlong forms and surrogates, which are few, are left to the one judge.
-  if (!is_valid_utf8(text.substr(0, size)))
+  const auto size = base::utf8_character_size(text);
+ if (size == 0)
     return {first, 0};
   auto code = first & (0x7FU >> size);
   for (std::size_t i = 1; i < size; ++i)

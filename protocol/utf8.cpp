@@ -1,6 +1,7 @@
 #include "protocol/utf8.hpp"
 
 #include "base/secrets.hpp"
+#include "base/utf8.hpp"
 #include "protocol/topic.hpp"
 
 #include <cstring>
@@ -60,45 +61,14 @@ bool is_ordinary(std::string_view text) noexcept {
   return !is_special<Wildcards>(word);
 }
 
-/// Bytes of the well-formed character at the front, 0 if there is none
-/// (Unicode, table 3-7; U+0000 is none here).
-std::size_t character_size(const std::uint8_t* at, std::size_t left) noexcept {
-  const auto first = at[0];
-  if (first < 0x80)
-    return first != 0 ? 1 : 0;
-  const auto follows = [&](std::size_t i, std::uint8_t low = 0x80,
-                           std::uint8_t high = 0xBF) {
-    return i < left && at[i] >= low && at[i] <= high;
-  };
-  if (first >= 0xC2 && first <= 0xDF)
-    return follows(1) ? 2 : 0;
-  if (first >= 0xE0 && first <= 0xEF) {
-    const std::uint8_t low = first == 0xE0 ? 0xA0 : 0x80;  // else overlong
-    const std::uint8_t high = first == 0xED ? 0x9F : 0xBF; // else a surrogate
-    return follows(1, low, high) && follows(2) ? 3 : 0;
-  }
-  if (first >= 0xF0 && first <= 0xF4) {
-    const std::uint8_t low = first == 0xF0 ? 0x90 : 0x80;  // else overlong
-    const std::uint8_t high = first == 0xF4 ? 0x8F : 0xBF; // else > U+10FFFF
-    return follows(1, low, high) && follows(2) && follows(3) ? 4 : 0;
-  }
-  return 0;
+bool is_mqtt_text(std::string_view text) noexcept {
+ return !text.contains('\0') && base::is_utf8(text);
 }
 
 text_kind scan_slowly(std::string_view text) noexcept {
-  const auto* at = reinterpret_cast<const std::uint8_t*>(text.data());
-  auto left = text.size();
-  auto found = text_kind::plain;
-  while (left != 0) {
-    const auto size = character_size(at, left);
-    if (size == 0)
-      return text_kind::ill_formed;
-    if (*at == '+' || *at == '#')
-      found = text_kind::with_wildcard;
-    at += size;
-    left -= size;
-  }
-  return found;
+  if (!is_mqtt_text(text))
+    return text_kind::ill_formed;
+  return text.contains('+') || text.contains('#') ? text_kind::with_wildcard : text_kind::plain;
 }
 
 } // namespace
@@ -121,8 +91,7 @@ std::size_t character_count(std::string_view text) noexcept {
 std::string escape_invalid_bytes(std::string_view text) {
   std::string escaped;
   while (!text.empty()) {
-    const auto* at = reinterpret_cast<const std::uint8_t*>(text.data());
-    const auto size = *at == '%' ? 0 : character_size(at, text.size());
+    const auto size = text[0] == '%' || text[0] == '\0' ? 0 : base::utf8_character_size(text);
     if (size == 0)
       escaped += '%' + base::to_hex(text.substr(0, 1), base::hex_case::upper);
     escaped.append(text.substr(0, size));
@@ -134,7 +103,7 @@ std::string escape_invalid_bytes(std::string_view text) {
 } // namespace detail
 
 bool is_valid_utf8(std::string_view text) noexcept {
-  return is_ordinary<false>(text) || scan_slowly(text) != text_kind::ill_formed;
+  return is_ordinary<false>(text) || is_mqtt_text(text);
 }
 
 } // namespace troupe::protocol

@@ -1,6 +1,6 @@
 #include "admin/api/api_path.hpp"
 
-#include "base/text_file.hpp"
+#include "base/utf8.hpp"
 
 #include <boost/url/pct_string_view.hpp>
 

@@ -4,6 +4,7 @@
 #include "auth/acl.hpp"
 #include "base/message_size.hpp"
 #include "base/text_file.hpp"
+#include "base/utf8.hpp"
 #include "config/load.hpp"
 #include "config/text.hpp"
 #include "server/access/password_hasher.hpp"

@@ -1,6 +1,6 @@
 #include "net/drivers/mysql_client.hpp"
 
-#include "base/text_file.hpp"
+#include "base/utf8.hpp"
 #include "net/drivers/error_codes.hpp"
 #include "net/drivers/server_error.hpp"
 

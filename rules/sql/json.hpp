@@ -26,6 +26,4 @@ void append_text(std::string& out, value x);
 std::string to_json(value x);
 std::string to_text(value x);
 
-bool is_utf8(std::string_view bytes) noexcept;
-
 } // namespace troupe::rules::sql

@@ -215,8 +215,4 @@ std::optional<value> parse_json(std::string_view text, arena& memory) {
   return parse_and_pick(text, whole, memory);
 }
 
-bool is_utf8(std::string_view bytes) noexcept {
-  return bytes.empty() || simdjson::validate_utf8(bytes);
-}
-
 } // namespace troupe::rules::sql

@@ -1,7 +1,7 @@
 #include "server/settings/key_command.hpp"
 
 #include "base/ascii.hpp"
-#include "base/text_file.hpp"
+#include "base/utf8.hpp"
 #include "config/text.hpp"
 #include "server/text/text.hpp"
 #include "storage/encryption/key_ring.hpp"

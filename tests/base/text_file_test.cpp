@@ -1,6 +1,7 @@
 // Text as editors, spreadsheets and shells of several systems save it.
 
 #include "base/text_file.hpp"
+#include "base/utf8.hpp"
 
 #include <boost/test/unit_test.hpp>
 
@@ -64,8 +65,8 @@ BOOST_AUTO_TEST_CASE(the_first_line_that_is_not_utf8_is_found) {
   BOOST_TEST(base::line_not_utf8("a\nb\ncaf\xE9\n\xE9") == 3U);
   for (const std::string bad :
        {"\xC0\x80", "\xED\xA0\x80", "\xF4\x90\x80\x80", "\xE2\x82", "\x80"})
-    BOOST_TEST(!base::is_utf8(bad));
-  BOOST_TEST(base::is_utf8("\0"s));
+    BOOST_TEST(!troupe::base::is_utf8(bad));
+  BOOST_TEST(troupe::base::is_utf8("\0"s));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -1,5 +1,6 @@
 // Any statement, template and payload: the first line, the second, the rest.
 
+#include "base/utf8.hpp"
 #include "rules/sql/json.hpp"
 #include "rules/sql/path.hpp"
 #include "rules/sql/statement.hpp"
@@ -42,7 +43,7 @@ void run_rule(std::string_view input) {
     rule.evaluate(map_columns{value::map(message)}, world, memory, outputs);
   require(outputs.empty() == (result.verdict != verdict::passed),
           "a rule passes if it has outputs");
-  require(is_utf8(result.reason), "reasons are UTF-8");
+  require(troupe::base::is_utf8(result.reason), "reasons are UTF-8");
   for (const auto output : outputs) {
     require(parse_json(to_json(output), memory).has_value(),
             "outputs are JSON");
@@ -57,7 +58,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data,
   try {
     run_rule({reinterpret_cast<const char*>(data), size});
   } catch (const syntax_error& mistake) {
-    require(is_utf8(mistake.what()), "mistakes are told in UTF-8");
+    require(troupe::base::is_utf8(mistake.what()), "mistakes are told in UTF-8");
   } catch (const malformed_json& refusal) {
     require(*refusal.what() == '$', "the refusal names its placeholder");
   } catch (const arena_full&) {

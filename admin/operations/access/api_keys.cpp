@@ -3,6 +3,7 @@
 #include "base/ascii.hpp"
 #include "base/secrets.hpp"
 #include "base/text_file.hpp"
+#include "base/utf8.hpp"
 #include "base/wall_time.hpp"
 #include "config/text.hpp"
 #include "server/text/json_fields.hpp"

@@ -3,7 +3,7 @@
 #include "admin/operations/access/api_scopes.hpp"
 #include "auth/password_hash.hpp"
 #include "base/secrets.hpp"
-#include "base/text_file.hpp"
+#include "base/utf8.hpp"
 #include "base/wall_time.hpp"
 #include "server/text/json_fields.hpp"
 

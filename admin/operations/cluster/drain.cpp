@@ -5,7 +5,7 @@
 #include "admin/operations/node_services.hpp"
 #include "admin/operations/operation_runner.hpp"
 #include "admin/operations/operation_table.hpp"
-#include "base/text_file.hpp"
+#include "base/utf8.hpp"
 #include "server/broker.hpp"
 #include "server/text/json_fields.hpp"
 

@@ -9,6 +9,7 @@
 #include "admin/operations/operation_runner.hpp"
 #include "admin/operations/operation_table.hpp"
 #include "base/secrets.hpp"
+#include "base/utf8.hpp"
 #include "rules/sinks/delivery/skip_request.hpp"
 #include "rules/sinks/rule_service.hpp"
 #include "rules/sql/json.hpp"
@@ -61,7 +62,7 @@ json::object row_of_letter(const rules::sinks::dead_letter& letter,
     {"item", letter.first_item + 1},
     {"payload_bytes", payload.size()}};
   if (with_payload) {
-    const bool plain = rules::sql::is_utf8(payload);
+    const bool plain = base::is_utf8(payload);
     row["payload"] = plain ? std::string{payload}
                            : base::to_base64(payload, base::base64::padded);
     row["payload_encoding"] = plain ? "plain" : "base64";

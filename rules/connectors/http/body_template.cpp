@@ -1,6 +1,7 @@
 #include "rules/connectors/http/body_template.hpp"
 
 #include "base/ascii.hpp"
+#include "base/utf8.hpp"
 #include "rules/connectors/http/target_template.hpp"
 
 namespace troupe::rules::connectors {
@@ -9,7 +10,7 @@ namespace {
 /// Exactly one value. A text that is JSON, as payloads are, goes as it is, but
 /// digits beyond 64 bits stay a string: most receivers would round the number.
 void append_json_value(std::string& out, sql::value x, sql::arena& memory) {
-  const auto parsed = x.is_text() && sql::is_utf8(x.as_text())
+  const auto parsed = x.is_text() && base::is_utf8(x.as_text())
                         ? sql::parse_json(x.as_text(), memory)
                         : std::nullopt;
   if (parsed && !parsed->is_big_integer())

@@ -1,5 +1,6 @@
 // RabbitMQ: a record counts when it was routed to a queue, and confirmed.
 
+#include "base/utf8.hpp"
 #include "rules/connectors/connector_types.hpp"
 #include "rules/connectors/rabbitmq/amqp_channel.hpp"
 #include "rules/connectors/rabbitmq/confirms.hpp"
@@ -51,7 +52,7 @@ sql::text_template name_template_of(const boost::json::object& parameters,
 }
 
 std::string valid_name(std::string name) {
-  if (name.size() > amqp_name_max || !sql::is_utf8(name))
+  if (name.size() > amqp_name_max || !base::is_utf8(name))
     throw unfit_output("exchange and routing key must be at most 255 bytes of "
                        "UTF-8, unlike "
                        + cited(name));

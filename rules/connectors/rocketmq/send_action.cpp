@@ -1,5 +1,6 @@
 #include "rules/connectors/rocketmq/send_action.hpp"
 
+#include "base/utf8.hpp"
 #include "rules/connectors/rendering.hpp"
 #include "rules/connectors/rocketmq/message.hpp"
 
@@ -44,7 +45,7 @@ std::string render_property(const sql::text_template& text,
                             sql::arena& memory) {
   auto made = render_optional(text, name, output, memory).value_or("");
   // With a separator, a publisher could add properties such as a delay.
-  if (made.size() > property_bytes_max || !sql::is_utf8(made)
+  if (made.size() > property_bytes_max || !base::is_utf8(made)
       || made.find_first_of(property_separators) != std::string::npos)
     throw unfit_output{"the " + name + " " + cited(made) + " is not up to "
                        + std::to_string(property_bytes_max)

@@ -1,6 +1,7 @@
 #include "rules/connectors/time_series/insert_template.hpp"
 
 #include "base/ascii.hpp"
+#include "base/utf8.hpp"
 #include "rules/connectors/connector.hpp"
 #include "rules/connectors/time_series/line_template.hpp"
 
@@ -61,7 +62,7 @@ bool closes(const sql::text_template::piece& next, char quote) {
 }
 
 void append_escaped(std::string& out, std::string_view text) {
-  if (text.find('\0') != std::string_view::npos || !sql::is_utf8(text))
+  if (text.find('\0') != std::string_view::npos || !base::is_utf8(text))
     throw unfit_output{"a text for TDengine must be UTF-8 without U+0000"};
   append_backslashed(out, text, "\\'\"");
 }
@@ -69,7 +70,7 @@ void append_escaped(std::string& out, std::string_view text) {
 void append_name(std::string& out, std::string_view name, bool quoted) {
   const bool fits = quoted
                       ? name.find_first_of("`\\.") == std::string_view::npos
-                          && !has_control(name) && sql::is_utf8(name)
+                          && !has_control(name) && base::is_utf8(name)
                       : is_word(name);
   if (!fits)
     throw unfit_output{cited(name) + " cannot be in a name"

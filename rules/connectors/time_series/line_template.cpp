@@ -1,5 +1,6 @@
 #include "rules/connectors/time_series/line_template.hpp"
 
+#include "base/utf8.hpp"
 #include "rules/connectors/connector.hpp"
 #include "rules/sql/long_numbers.hpp"
 
@@ -76,7 +77,7 @@ private:
 /// which at their end or before a separator would change where they end.
 void append_line_name(std::string& out, std::string_view name,
                       std::string_view separators = ", =") {
-  bool fits = !name.empty() && !has_control(name) && sql::is_utf8(name)
+  bool fits = !name.empty() && !has_control(name) && base::is_utf8(name)
               && !name.ends_with('\\');
   for (const auto* pair : {"\\,", "\\ ", "\\="})
     fits = fits && name.find(pair) == std::string_view::npos;

@@ -2,6 +2,7 @@
 
 #include "actors/routing/metadata/skipped_downtime.hpp"
 #include "base/secrets.hpp"
+#include "base/utf8.hpp"
 #include "protocol/safe_text.hpp"
 #include "rules/connectors/source_mark.hpp"
 #include "rules/sinks/delivery/lookahead.hpp"
@@ -306,7 +307,7 @@ protocol::message_ptr batch::make_publication(const protocol::message& about,
   const message_columns input{about, rule, at.received_ms};
   const auto& from = input.from();
   const auto payload = payload_of(about);
-  const bool plain = sql::is_utf8(payload);
+  const bool plain = base::is_utf8(payload);
   const auto encoded =
     plain ? std::string{} : base::to_base64(payload, base::base64::padded);
   sql::arena memory;

@@ -1,6 +1,7 @@
 #include "rules/sql/functions/call.hpp"
 
 #include "base/secrets.hpp"
+#include "base/utf8.hpp"
 #include "rules/sql/json.hpp"
 
 namespace troupe::rules::sql {
@@ -40,7 +41,7 @@ std::string_view call::text_or(std::size_t i,
 }
 
 std::string_view call::utf8(std::size_t i) const {
-  if (!is_utf8(text(i)))
+  if (!base::is_utf8(text(i)))
     fail("argument " + std::to_string(i + 1) + " is not UTF-8");
   return text(i);
 }

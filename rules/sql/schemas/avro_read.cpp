@@ -1,5 +1,6 @@
 // From Avro's binary encoding to values. No length or count is trusted.
 
+#include "base/utf8.hpp"
 #include "rules/sql/functions/named_floats.hpp"
 #include "rules/sql/json.hpp"
 #include "rules/sql/schemas/avro.hpp"
@@ -101,7 +102,7 @@ private:
 
   std::string_view string(const data_place& at) {
     const auto text = take(integer(at), at);
-    if (!is_utf8(text))
+    if (!base::is_utf8(text))
       at.refuse("is not UTF-8");
     return text;
   }

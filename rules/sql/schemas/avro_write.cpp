@@ -1,5 +1,6 @@
 // From values to Avro's binary encoding.
 
+#include "base/utf8.hpp"
 #include "rules/sql/convert.hpp"
 #include "rules/sql/functions/named_floats.hpp"
 #include "rules/sql/json.hpp"
@@ -124,7 +125,7 @@ private:
   bool string(std::string_view x) {
     integer(std::ssize(x));
     out_ += x;
-    return is_utf8(x);
+    return base::is_utf8(x);
   }
 
   bool bytes(const type& of, std::string_view x) {

@@ -1,5 +1,6 @@
 // From values to the wire format of Protocol Buffers.
 
+#include "base/utf8.hpp"
 #include "rules/sql/convert.hpp"
 #include "rules/sql/functions/named_floats.hpp"
 #include "rules/sql/json.hpp"
@@ -85,7 +86,7 @@ bool put_scalar(pb::Message& to, const field* f, value x) {
                &access::AddEnumValue);
   default:
     return x.is_text()
-           && (f->type() == field::TYPE_BYTES || is_utf8(x.as_text()))
+           && (f->type() == field::TYPE_BYTES || base::is_utf8(x.as_text()))
            && put(std::optional<std::string>{x.as_text()}, &access::SetString,
                   &access::AddString);
   }
