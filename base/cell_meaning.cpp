@@ -38,8 +38,9 @@ bool is_placeholder(std::string_view text) {
     "null", "\\n",       "(null)", "<null>", "[null]", "nil",  "none", "nan",
     "n/a",  "undefined", "无",     "無",     "空",     "暂无", "/"};
   static constexpr std::string_view signs[] = {"-", "–", "—", "－", "?", "？"};
-  return std::any_of(std::begin(words), std::end(words),
-                     [text](auto word) { return equal_ignoring_case(text, word); })
+  return std::any_of(
+           std::begin(words), std::end(words),
+           [text](auto word) { return equal_ignoring_case(text, word); })
          || std::any_of(std::begin(signs), std::end(signs), [text](auto sign) {
               return repetitions_of(sign, text) != 0;
             });
@@ -53,8 +54,9 @@ bool stands_for_secret(std::string_view text) {
   static constexpr std::string_view masks[] = {"***", "•••", "●●●", "＊＊＊"};
   static constexpr std::string_view signs[] = {"x", "X", "#", ".", "_"};
   return is_placeholder(text)
-         || std::any_of(std::begin(words), std::end(words),
-                        [text](auto word) { return equal_ignoring_case(text, word); })
+         || std::any_of(
+           std::begin(words), std::end(words),
+           [text](auto word) { return equal_ignoring_case(text, word); })
          || std::any_of(
            std::begin(masks), std::end(masks),
            [text](auto mask) { return text.find(mask) != text.npos; })

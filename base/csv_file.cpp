@@ -42,7 +42,8 @@ std::size_t line_ends_in(std::string_view text) {
 }
 
 bool is_truth_value(std::string_view text) {
-  return equal_ignoring_case(text, "true") || equal_ignoring_case(text, "false");
+  return equal_ignoring_case(text, "true")
+         || equal_ignoring_case(text, "false");
 }
 
 /// Spreadsheets keep a whole number of up to 11 digits as it is written.

@@ -17,7 +17,6 @@ namespace troupe::base {
 
 namespace {
 
-
 const unsigned char* raw(std::string_view x) noexcept {
   return reinterpret_cast<const unsigned char*>(x.data());
 }
@@ -188,7 +187,8 @@ std::string to_hex(std::string_view bytes, hex_case letters) {
 void append_hex(std::string& to, std::uint64_t number, std::size_t digits,
                 hex_case letters) {
   std::array<char, 16> all{};
-  assert(digits == all.size() || (digits < all.size() && number >> 4 * digits == 0));
+  assert(digits == all.size()
+         || (digits < all.size() && number >> 4 * digits == 0));
   const auto* const first = &number;
   if (letters == hex_case::upper)
     boost::algorithm::hex(first, first + 1, all.begin());

@@ -1,84 +1,62 @@
 #include "base/time_text.hpp"
 
-#include <charconv>
-#include <ctime>
+#include "base/ascii.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <format>
+#include <sstream>
 
 namespace troupe::base {
 
 namespace {
 
-/// Takes `digits` digits off the front of `from`.
-bool take(std::string_view& from, std::size_t digits, int& value) {
-  if (from.size() < digits)
-    return false;
-  const auto* const end = from.data() + digits;
-  const auto got = std::from_chars(from.data(), end, value);
-  if (got.ec != std::errc{} || got.ptr != end || value < 0)
-    return false;
-  from.remove_prefix(digits);
-  return true;
-}
+using time_ms = std::chrono::sys_time<std::chrono::milliseconds>;
 
-bool take(std::string_view& from, char what) {
-  if (from.empty() || from.front() != what)
-    return false;
-  from.remove_prefix(1);
-  return true;
+/// RFC 3339 has only the years 0 to 9999.
+time_ms printable_time(std::int64_t ms) {
+  return time_ms{std::chrono::milliseconds{
+    std::clamp<std::int64_t>(ms, -62'167'219'200'000, 253'402'300'799'999)}};
 }
 
 } // namespace
 
 std::string print_time(std::int64_t ms) {
-  const auto seconds = static_cast<std::time_t>(ms / 1'000);
-  std::tm at{};
-  ::gmtime_r(&seconds, &at);
-  char text[64];
-  return {text, std::strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%SZ", &at)};
+  auto text = print_time_ms(ms / 1'000 * 1'000);
+  return text.erase(text.rfind('.'), 4);
 }
 
-std::optional<std::int64_t> read_time(std::string_view text) {
-  std::tm at{};
-  if (!take(text, 4, at.tm_year) || !take(text, '-')
-      || !take(text, 2, at.tm_mon) || !take(text, '-')
-      || !take(text, 2, at.tm_mday)
-      || (!take(text, 'T') && !take(text, 't') && !take(text, ' '))
-      || !take(text, 2, at.tm_hour) || !take(text, ':')
-      || !take(text, 2, at.tm_min) || !take(text, ':')
-      || !take(text, 2, at.tm_sec))
+std::string print_time_ms(std::int64_t ms) {
+  return std::format("{:%FT%T}Z", printable_time(ms));
+}
+
+std::optional<std::int64_t> read_time(std::string_view given) {
+  constexpr std::string_view to_seconds = "0000-00-00T00:00:00";
+  auto text = upper_case(given);
+  if (text.ends_with('Z'))
+    text.replace(text.size() - 1, 1, "+00:00");
+  if (text.size() < to_seconds.size() + 6)
     return std::nullopt;
-  int millis = 0;
-  if (take(text, '.')) {
-    const auto digits =
-      std::min(text.find_first_not_of("0123456789"), text.size());
-    if (digits == 0)
-      return std::nullopt;
-    auto fraction =
-      std::string{text.substr(0, std::min<std::size_t>(3, digits))};
-    fraction.resize(3, '0');
-    std::string_view all{fraction};
-    take(all, 3, millis);
-    text.remove_prefix(digits);
-  }
-  int offset = 0; // minutes
-  if (!take(text, 'Z') && !take(text, 'z')) {
-    const bool west = take(text, '-');
-    int hours = 0;
-    int minutes = 0;
-    if ((!west && !take(text, '+')) || !take(text, 2, hours) || !take(text, ':')
-        || !take(text, 2, minutes) || hours > 23 || minutes > 59)
-      return std::nullopt;
-    offset = (west ? -1 : 1) * (60 * hours + minutes);
-  }
-  if (!text.empty() || at.tm_mon < 1 || at.tm_mon > 12 || at.tm_mday < 1
-      || at.tm_mday > 31 || at.tm_hour > 23 || at.tm_min > 59 || at.tm_sec > 59)
+  if (text[10] == ' ')
+    text[10] = 'T';
+  // <chrono> also takes shorter fields and minute 60, and only three decimals.
+  const auto offset = text.substr(text.size() - 6);
+  auto shape = text;
+  std::ranges::replace_if(
+    shape, [](char c) { return c >= '0' && c <= '9'; }, '0');
+  const auto fraction_size = text.size() - to_seconds.size() - offset.size();
+  const auto fraction =
+    fraction_size < 2 ? "" : '.' + std::string(fraction_size - 1, '0');
+  if (shape != std::string{to_seconds} + fraction + offset[0] + "00:00"
+      || !(offset[0] == '+' || offset[0] == '-') || offset.substr(1) >= "24"
+      || offset[4] > '5' || text[14] > '5' || text[17] > '5')
     return std::nullopt;
-  at.tm_year -= 1'900;
-  at.tm_mon -= 1;
-  const auto day = at.tm_mday;
-  const auto seconds = static_cast<std::int64_t>(::timegm(&at));
-  if (at.tm_mday != day) // February 30
+  text.resize(to_seconds.size() + std::min<std::size_t>(fraction_size, 4));
+  std::istringstream in{text + offset};
+  time_ms time;
+  if (!(in >> std::chrono::parse("%FT%T%Ez", time)))
     return std::nullopt;
-  return (seconds - 60 * offset) * 1'000 + millis;
+  return time.time_since_epoch().count();
 }
 
 } // namespace troupe::base

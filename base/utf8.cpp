@@ -1,9 +1,8 @@
 #include "base/utf8.hpp"
 
-#include <simdjson.h>
-
 #include <bit>
 #include <cassert>
+#include <simdjson.h>
 
 namespace troupe::base {
 

@@ -27,7 +27,7 @@ constexpr std::size_t file_max = 1U << 20U; // bytes
 std::string variable_name(std::string_view key) {
   std::string name{prefix};
   for (const char c : base::upper_case(key)) {
- if (c == '.')
+    if (c == '.')
       name += "__";
     else
       name += c;
@@ -46,9 +46,9 @@ std::string key_of_variable(std::string_view name) {
       continue;
     }
     key += name.front();
- name.remove_prefix(1);
- }
- return base::lower_case(key);
+    name.remove_prefix(1);
+  }
+  return base::lower_case(key);
 }
 
 /// The start of a malformed `--set` argument. The rest may be a password.

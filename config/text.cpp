@@ -194,8 +194,9 @@ text_list read_text_list(std::string_view text) {
   }
   for (;;) {
     const auto comma = text.find(',');
-    if (const auto one = base::trimmed(text.substr(0, comma), " "); !one.empty())
- made.texts.emplace_back(one);
+    if (const auto one = base::trimmed(text.substr(0, comma), " ");
+        !one.empty())
+      made.texts.emplace_back(one);
     if (comma == text.npos)
       return made;
     text.remove_prefix(comma + 1);

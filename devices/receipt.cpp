@@ -22,10 +22,10 @@ bool read_receipt_half(std::string_view digits, std::uint64_t& to) noexcept {
 
 std::string receipt_id::text() const {
   std::string made;
- made.reserve(text_size);
- for (const auto half : {high, low})
- base::append_hex(made, half, receipt_half_digits, base::hex_case::upper);
- return made;
+  made.reserve(text_size);
+  for (const auto half : {high, low})
+    base::append_hex(made, half, receipt_half_digits, base::hex_case::upper);
+  return made;
 }
 
 std::optional<receipt_id> receipt_id::parse(std::string_view text) noexcept {

@@ -10,7 +10,8 @@
 namespace troupe::net {
 
 certificate_facts facts_of_certificate(const X509& certificate) {
-  auto serial = base::to_hex(bytes_in(*X509_get0_serialNumber(&certificate)), base::hex_case::upper);
+  auto serial = base::to_hex(bytes_in(*X509_get0_serialNumber(&certificate)),
+                             base::hex_case::upper);
   return {fingerprint_of(certificate),
           print_name(*X509_get_issuer_name(&certificate)), std::move(serial),
           unix_ms_of(X509_get0_notAfter(&certificate))};

@@ -36,7 +36,10 @@ psk_table psk_table::parse(std::string_view text, const std::string& file) {
     if (!key || key->size() < shortest_key || key->size() > longest_key)
       wrong("the key after the colon is not 16 to 64 bytes in hex, such as the "
             "output of openssl rand -hex 32");
-    else if (!made.keys_.emplace(line.substr(0, colon), psk_table::key(key->begin(), key->end())).second)
+    else if (!made.keys_
+                .emplace(line.substr(0, colon),
+                         psk_table::key(key->begin(), key->end()))
+                .second)
       wrong("the identity appears twice");
   }
   if (!problems.empty())

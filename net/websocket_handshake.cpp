@@ -81,14 +81,15 @@ bool lists(const request& in, http::field name, beast::string_view token) {
 /// 4.1: 16 bytes in base64.
 bool is_key(std::string_view text) {
   const auto bytes = base::from_base64(text, base::base64::lenient);
- return bytes && bytes->size() == 16;
+  return bytes && bytes->size() == 16;
 }
 
 /// Sec-WebSocket-Accept (4.2.2): SHA-1 of key and GUID, in base64.
 std::string accept_value(std::string_view key) {
   std::string text{key};
   text += "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
-  return base::to_base64(base::digest_of(base::hmac_hash::sha1, text), base::base64::padded);
+  return base::to_base64(base::digest_of(base::hmac_hash::sha1, text),
+                         base::base64::padded);
 }
 
 /// The target without query, and without scheme and host if it has them.

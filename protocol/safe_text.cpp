@@ -26,7 +26,7 @@ character first_of(std::string_view text) {
   if (first < 0x80)
     return {first, 1};
   const auto size = base::utf8_character_size(text);
- if (size == 0)
+  if (size == 0)
     return {first, 0};
   auto code = first & (0x7FU >> size);
   for (std::size_t i = 1; i < size; ++i)

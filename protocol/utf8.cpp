@@ -62,13 +62,14 @@ bool is_ordinary(std::string_view text) noexcept {
 }
 
 bool is_mqtt_text(std::string_view text) noexcept {
- return !text.contains('\0') && base::is_utf8(text);
+  return !text.contains('\0') && base::is_utf8(text);
 }
 
 text_kind scan_slowly(std::string_view text) noexcept {
   if (!is_mqtt_text(text))
     return text_kind::ill_formed;
-  return text.contains('+') || text.contains('#') ? text_kind::with_wildcard : text_kind::plain;
+  return text.contains('+') || text.contains('#') ? text_kind::with_wildcard
+                                                  : text_kind::plain;
 }
 
 } // namespace
@@ -91,7 +92,8 @@ std::size_t character_count(std::string_view text) noexcept {
 std::string escape_invalid_bytes(std::string_view text) {
   std::string escaped;
   while (!text.empty()) {
-    const auto size = text[0] == '%' || text[0] == '\0' ? 0 : base::utf8_character_size(text);
+    const auto size =
+      text[0] == '%' || text[0] == '\0' ? 0 : base::utf8_character_size(text);
     if (size == 0)
       escaped += '%' + base::to_hex(text.substr(0, 1), base::hex_case::upper);
     escaped.append(text.substr(0, size));

@@ -1,31 +1,20 @@
 #include "actors/observation/trace_event.hpp"
 
 #include "base/secrets.hpp"
+#include "base/time_text.hpp"
 #include "protocol/safe_text.hpp"
 #include "protocol/topic.hpp"
 
-#include <array>
-#include <ctime>
-
 namespace troupe::actors {
-
 
 std::string hex_of(std::uint64_t value) {
   std::string made;
- base::append_hex(made, value, 16);
+  base::append_hex(made, value, 16);
   return made;
 }
 
 std::string utc_of(std::int64_t wall_ms) {
-  const auto seconds = static_cast<std::time_t>(wall_ms / 1'000);
-  std::tm parts{};
-  ::gmtime_r(&seconds, &parts);
-  std::array<char, 32> room{};
-  const auto size =
-    std::strftime(room.data(), room.size(), "%Y-%m-%dT%H:%M:%S.", &parts);
-  std::string made{room.data(), size};
-  const auto ms = std::to_string(1'000 + wall_ms % 1'000);
-  return made + ms.substr(1) + 'Z';
+  return base::print_time_ms(wall_ms);
 }
 
 trace_event::trace_event(std::int64_t wall_ms, std::string_view what) {

@@ -37,7 +37,8 @@ page_origin origin_of(const http_request& request,
   // A page cannot add X-Forwarded-Host to a request to another site.
   const auto host = origin.substr(scheme_end + 3);
   for (const auto* name : {"Host", "X-Forwarded-Host"})
-    if (!host.empty() && base::equal_ignoring_case(host, request.headers.find(name)))
+    if (!host.empty()
+        && base::equal_ignoring_case(host, request.headers.find(name)))
       return page_origin::own;
   return page_origin::other_host;
 }

@@ -112,8 +112,7 @@ boost::json::array rules_in(const net::drivers::row_set& found) {
   for (const auto& row : found.rows) {
     boost::json::object fields;
     for (std::size_t i = 0; i < row.size(); ++i)
-      if (const auto column = base::lower_case(found.columns[i]);
-          row[i])
+      if (const auto column = base::lower_case(found.columns[i]); row[i])
         fields[column] = rule_field(column, *row[i]);
     rules.emplace_back(std::move(fields));
   }

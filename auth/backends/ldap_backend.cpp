@@ -56,8 +56,7 @@ constexpr auto ldap_source_settings = net::drivers::joined(
 std::string ldap_flag(const net::drivers::ldap_entry& entry,
                       std::string_view name) {
   const auto values = entry.values(name);
-  return values.empty() ? std::string{}
-                        : base::lower_case(values.front());
+  return values.empty() ? std::string{} : base::lower_case(values.front());
 }
 
 /// Without the case and the spaces that directories ignore in names.

@@ -57,8 +57,7 @@ std::vector<std::string> command_words(std::string_view command) {
 std::vector<std::string> checked_command(std::string_view command,
                                          purpose used_for) {
   auto words = command_words(command);
-  const auto name =
-    words.empty() ? std::string{} : base::lower_case(words[0]);
+  const auto name = words.empty() ? std::string{} : base::lower_case(words[0]);
   if (used_for == purpose::authorization) {
     if (name != "hgetall" || words.size() != 2)
       throw net::drivers::bad_setting{
@@ -92,8 +91,7 @@ std::vector<std::string> emqx4_command(const boost::json::object& checked,
   const bool may_have_fields = setting == "cmd";
   if (words.empty() && !may_have_fields)
     return words;
-  const auto name =
-    words.empty() ? std::string{} : base::lower_case(words[0]);
+  const auto name = words.empty() ? std::string{} : base::lower_case(words[0]);
   if (!(name == "get" && words.size() == 2)
       && !(name == "hget" && words.size() == 3)
       && !(name == "hmget" && words.size() > 2 && may_have_fields))

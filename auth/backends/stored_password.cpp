@@ -36,7 +36,7 @@ password_match compare_bcrypt(std::string_view password,
 
 hash_scheme::hash_scheme(const boost::json::object& checked)
   : salt_position_{
-    net::drivers::text_of(checked, "password_hash_algorithm.salt_position")} {
+      net::drivers::text_of(checked, "password_hash_algorithm.salt_position")} {
   const auto name =
     net::drivers::text_of(checked, "password_hash_algorithm.name");
   if (const auto simple = digest_named(name)) {

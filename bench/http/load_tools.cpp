@@ -1,5 +1,6 @@
-#include "base/secrets.hpp"
 #include "load_tools.hpp"
+
+#include "base/secrets.hpp"
 
 #include <arpa/inet.h>
 #include <cerrno>

@@ -140,7 +140,8 @@ int run(std::map<std::string, std::string> with) {
         ? post_of(bulk == 0 ? "/api/v5/publish" : "/api/v5/publish/bulk",
                   with["key"], body)
         : "GET " + get + " HTTP/1.1\r\nHost: localhost\r\nAuthorization: Basic "
-            + troupe::base::to_base64(with["key"], troupe::base::base64::padded) + "\r\n\r\n";
+            + troupe::base::to_base64(with["key"], troupe::base::base64::padded)
+            + "\r\n\r\n";
     x.fd = connect_to(number("http", 18'083));
     ::fcntl(x.fd, F_SETFL, O_NONBLOCK);
     watch(x.fd, i);

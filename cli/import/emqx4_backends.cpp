@@ -259,8 +259,7 @@ private:
       link.entry.merge("password_hash_algorithm", hash_algorithm_of(*hash));
     if (superuser == nullptr)
       return;
-    if (is_redis
-        && base::lower_case(superuser->text).starts_with("hmget"))
+    if (is_redis && base::lower_case(superuser->text).starts_with("hmget"))
       into_.leave_out(place_of(*superuser),
                       "super_cmd is left out, because HMGET makes nobody a "
                       "superuser in EMQX 4; use HGET if you mean to");

@@ -103,8 +103,8 @@ private:
     put("headers.content-type", text("content_type", "application/json"));
     if (const auto* headers = given_.find("headers"))
       for (const auto& header : headers->members)
-        put_at(bridge_.settings,
-               {"headers", base::lower_case(header.key)}, header.value);
+        put_at(bridge_.settings, {"headers", base::lower_case(header.key)},
+               header.value);
   }
 
   void read_mqtt() {

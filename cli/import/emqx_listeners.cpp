@@ -96,7 +96,7 @@ std::string valid_listener_name(std::string_view name) {
   std::string valid;
   for (const char c : base::lower_case(name.substr(0, 56)))
     if ((c >= 'a' && c <= 'z') || (c >= '0' && c <= '9')
-             || (c == '_' && !valid.ends_with('_')))
+        || (c == '_' && !valid.ends_with('_')))
       valid += c;
     else
       valid += '-';

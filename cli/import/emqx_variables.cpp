@@ -84,8 +84,7 @@ constexpr auto image_acl_of_version_4 =
 
 /// `a`, `b_c` of `EMQX_A__B_C`. It has at least one part.
 std::vector<std::string> path_of_variable(const std::string& name) {
-  auto key =
-    base::lower_case(name.substr(std::string_view{"EMQX_"}.size()));
+  auto key = base::lower_case(name.substr(std::string_view{"EMQX_"}.size()));
   boost::algorithm::replace_all(key, "__", ".");
   std::vector<std::string> path;
   for (const auto part : net::drivers::split(

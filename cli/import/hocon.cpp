@@ -334,9 +334,11 @@ private:
            "\\\\");
     unsigned code = 0;
     const auto digits = text_.substr(at_, 4);
- if (std::from_chars(digits.begin(), digits.end(), code, 16).ptr - digits.begin() != 4)
- fail("\\u needs four hexadecimal digits");
- at_ += digits.size();
+    if (std::from_chars(digits.begin(), digits.end(), code, 16).ptr
+          - digits.begin()
+        != 4)
+      fail("\\u needs four hexadecimal digits");
+    at_ += digits.size();
     return utf8_of(code);
   }
 

@@ -103,7 +103,8 @@ public:
       const auto word = base::lower_case(text.substr(0, behind));
       // Mosquitto ignores what follows a value, so people put comments there.
       const auto comment = std::min(text.find(" #"), text.find("\t#"));
-      const std::string value{base::trimmed(text.substr(0, comment).substr(behind))};
+      const std::string value{
+        base::trimmed(text.substr(0, comment).substr(behind))};
       if (word == "include_dir")
         include(value, at, included);
       else
@@ -159,7 +160,8 @@ private:
         into_.leave_out(x.at, "this bridge option is ignored, because no "
                               "connection line precedes it");
     } else if (word == "per_listener_settings") {
-      conf_.per_listener = base::lower_case(x.value) != "false" && x.value != "0";
+      conf_.per_listener =
+        base::lower_case(x.value) != "false" && x.value != "0";
     } else if (word == "port" || word == "bind_address") {
       listener_ = default_listener(x.at);
       auto& made = conf_.listeners[listener_];
@@ -183,7 +185,8 @@ private:
   void begin_listener(const mosquitto_option& x) {
     bridge_ = false;
     const auto end = std::min(x.value.find_first_of(" \t"), x.value.size());
-    auto host = std::string{base::trimmed(std::string_view{x.value}.substr(end))};
+    auto host =
+      std::string{base::trimmed(std::string_view{x.value}.substr(end))};
     host = host.substr(0, host.find_first_of(" \t#"));
     mosquitto_listener made;
     made.port = port_of(x.value.substr(0, end));

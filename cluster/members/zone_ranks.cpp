@@ -13,8 +13,7 @@ zone_ranks zone_ranks::parse(std::string_view record) {
   parsed.ranks.emplace_back();
   while (true) {
     const auto end = record.find_first_of(",;");
-    parsed.ranks.back().emplace_back(
-      base::trimmed(record.substr(0, end), " "));
+    parsed.ranks.back().emplace_back(base::trimmed(record.substr(0, end), " "));
     if (end == std::string_view::npos)
       return parsed;
     if (record[end] == ';')

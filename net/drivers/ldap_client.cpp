@@ -280,7 +280,8 @@ private:
       const std::unique_ptr<berval, void (*)(void*)> array{values, ber_memfree};
       if (name.bv_val == nullptr)
         return entry;
-      auto& all = entry.attributes[base::lower_case({name.bv_val, name.bv_len})];
+      auto& all =
+        entry.attributes[base::lower_case({name.bv_val, name.bv_len})];
       for (const auto* at = values; at != nullptr && at->bv_val != nullptr;
            ++at)
         all.emplace_back(at->bv_val, at->bv_len);

@@ -143,10 +143,10 @@ void append_backslashed(std::string& out, std::string_view text,
 
 std::string fingerprint(std::string_view text) {
   const auto digest = base::sha256(text);
- std::string digits;
- for (const auto byte : std::span{digest}.first(16))
- base::append_hex(digits, byte & 15U, 1);
- return digits;
+  std::string digits;
+  for (const auto byte : std::span{digest}.first(16))
+    base::append_hex(digits, byte & 15U, 1);
+  return digits;
 }
 
 } // namespace troupe::rules::connectors

@@ -43,8 +43,7 @@ std::size_t word_size(std::string_view text) {
 } // namespace
 
 bool token::is(std::string_view spelling) const noexcept {
-  return !is_quoted()
-         && base::equal_ignoring_case(text, spelling);
+  return !is_quoted() && base::equal_ignoring_case(text, spelling);
 }
 
 bool token::is_reserved() const noexcept {

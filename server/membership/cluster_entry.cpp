@@ -148,9 +148,9 @@ std::optional<cluster::links::cluster_id>
 read_cluster_id(const std::string& hex) {
   cluster::links::cluster_id made{};
   const auto bytes = base::from_hex(hex);
- if (!bytes || bytes->size() != made.size() || base::to_hex(*bytes) != hex)
- return std::nullopt;
- std::ranges::copy(*bytes, made.begin());
+  if (!bytes || bytes->size() != made.size() || base::to_hex(*bytes) != hex)
+    return std::nullopt;
+  std::ranges::copy(*bytes, made.begin());
   return made;
 }
 

@@ -58,7 +58,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data,
   try {
     run_rule({reinterpret_cast<const char*>(data), size});
   } catch (const syntax_error& mistake) {
-    require(troupe::base::is_utf8(mistake.what()), "mistakes are told in UTF-8");
+    require(troupe::base::is_utf8(mistake.what()),
+            "mistakes are told in UTF-8");
   } catch (const malformed_json& refusal) {
     require(*refusal.what() == '$', "the refusal names its placeholder");
   } catch (const arena_full&) {

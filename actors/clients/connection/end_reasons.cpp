@@ -42,7 +42,8 @@ std::string word_of(reason_code why) {
     break;
   }
   auto made = base::lower_case(protocol::to_string(why));
-  std::ranges::replace_if(made, [](char c) { return c == ' ' || c == '-'; }, '_');
+  std::ranges::replace_if(
+    made, [](char c) { return c == ' ' || c == '-'; }, '_');
   return made;
 }
 

@@ -46,7 +46,7 @@ bool is_secret(std::string_view name) {
     return false;
   // The keys of shadows have any case, as in wifiPassword.
   return std::any_of(parts.begin(), parts.end(), [&](std::string_view x) {
- return base::contains_ignoring_case(name, x);
+    return base::contains_ignoring_case(name, x);
   });
 }
 

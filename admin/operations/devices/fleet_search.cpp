@@ -48,7 +48,8 @@ struct name_search {
       if (!page)
         return page.error();
       for (auto& name : page->rows)
-        if (names.size() < request.limit && base::contains_ignoring_case(name, request.text)
+        if (names.size() < request.limit
+            && base::contains_ignoring_case(name, request.text)
             && std::find(names.begin(), names.end(), name) == names.end())
           names.push_back(std::move(name));
       if (page->next.empty())
@@ -112,8 +113,8 @@ json::array group_rows(const actors::device_catalog& catalog,
   const bool is_path = request.text.find('/') != std::string::npos;
   std::vector<std::pair<std::string, const devices::device_group*>> found;
   for (const auto& group : groups)
-    if (base::contains_ignoring_case(is_path ? catalog.path_of(group.id) : group.name,
-                 request.text))
+    if (base::contains_ignoring_case(
+          is_path ? catalog.path_of(group.id) : group.name, request.text))
       found.emplace_back(catalog.path_of(group.id), &group);
   // The shortest names are the closest matches.
   std::sort(found.begin(), found.end(), [](const auto& a, const auto& b) {

@@ -81,8 +81,8 @@ void append_name(std::string& out, std::string_view name, bool quoted) {
 } // namespace
 
 insert_template::insert_template(std::string_view source)
-  : pieces_{parse_template(after_insert_into(source), "parameters.sql")
-              .pieces()},
+  : pieces_{
+      parse_template(after_insert_into(source), "parameters.sql").pieces()},
     places_(pieces_.size(), place::literal) {
   lexical_state state;
   for (std::size_t i = 0; i < pieces_.size(); ++i) {

@@ -12,7 +12,7 @@ std::string to_base64(std::string_view bytes) {
 
 std::string from_base64(std::string_view text) {
   auto bytes = base::from_base64(text, base::base64::lenient);
- if (!bytes)
+  if (!bytes)
     fail("the text is not Base64, or has another alphabet or padding");
   return std::move(*bytes);
 }

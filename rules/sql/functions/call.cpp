@@ -104,7 +104,8 @@ std::span<const value> split_at(std::string_view text, char separator,
 
 std::string to_hex(std::string_view bytes, bool in_capitals) {
   check_text_size(2 * bytes.size());
-  return base::to_hex(bytes, in_capitals ? base::hex_case::upper : base::hex_case::lower);
+  return base::to_hex(bytes, in_capitals ? base::hex_case::upper
+                                         : base::hex_case::lower);
 }
 
 } // namespace troupe::rules::sql

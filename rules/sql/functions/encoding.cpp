@@ -26,10 +26,11 @@ value hex_decode(const call& in) {
     fail("the text does not start with the prefix");
   digits.remove_prefix(hex_prefix(in).size());
   // An odd number of digits begins with 0.
- const auto bytes = base::from_hex(std::string(digits.size() % 2, '0').append(digits));
- if (!bytes)
- fail("the text is not hexadecimal");
- return in.result(*bytes);
+  const auto bytes =
+    base::from_hex(std::string(digits.size() % 2, '0').append(digits));
+  if (!bytes)
+    fail("the text is not hexadecimal");
+  return in.result(*bytes);
 }
 
 constexpr std::string_view base64_options = "urlsafe, no_padding";
