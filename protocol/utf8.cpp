@@ -61,15 +61,20 @@ bool is_ordinary(std::string_view text) noexcept {
   return !is_special<Wildcards>(word);
 }
 
-bool is_mqtt_text(std::string_view text) noexcept {
-  return !text.contains('\0') && base::is_utf8(text);
-}
-
 text_kind scan_slowly(std::string_view text) noexcept {
-  if (!is_mqtt_text(text))
-    return text_kind::ill_formed;
-  return text.contains('+') || text.contains('#') ? text_kind::with_wildcard
-                                                  : text_kind::plain;
+  const auto* at = text.data();
+  auto left = text.size();
+  auto found = text_kind::plain;
+  while (left != 0) {
+    const auto size = *at == 0 ? 0 : base::utf8_character_size({at, left});
+    if (size == 0)
+      return text_kind::ill_formed;
+    if (*at == '+' || *at == '#')
+      found = text_kind::with_wildcard;
+    at += size;
+    left -= size;
+  }
+  return found;
 }
 
 } // namespace
@@ -105,7 +110,7 @@ std::string escape_invalid_bytes(std::string_view text) {
 } // namespace detail
 
 bool is_valid_utf8(std::string_view text) noexcept {
-  return is_ordinary<false>(text) || is_mqtt_text(text);
+  return is_ordinary<false>(text) || scan_slowly(text) != text_kind::ill_formed;
 }
 
 } // namespace troupe::protocol
