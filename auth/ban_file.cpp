@@ -1,8 +1,6 @@
 #include "auth/ban_file.hpp"
 
-#include "base/text_file.hpp"
 #include "base/time_text.hpp"
-#include "base/utf8.hpp"
 
 #include <boost/json.hpp>
 
@@ -173,8 +171,6 @@ private:
       made_.cut_off = true;
       return;
     }
-    if (!base::is_utf8(text))
-      return wrong(std::string{base::not_utf8});
     json::error_code error;
     const auto value = json::parse(text, error);
     if (error == json::error::incomplete && may_be_cut_off) {

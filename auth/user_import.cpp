@@ -5,7 +5,6 @@
 #include "base/cell_meaning.hpp"
 #include "base/csv_file.hpp"
 #include "base/tenant_name.hpp"
-#include "base/utf8.hpp"
 
 #include <algorithm>
 #include <unordered_map>
@@ -44,20 +43,11 @@ bool has_outer_space(std::string_view text) {
   return text.starts_with(' ') || text.ends_with(' ');
 }
 
-/// Clients send UTF-8, so they would never match the bytes of another encoding.
-std::string not_utf8_message(const std::string& field) {
-  return "the " + field
-         + " is not UTF-8: save the file as UTF-8, or convert it, e.g. with "
-           "iconv -f GBK -t UTF-8 or iconv -f WINDOWS-1252 -t UTF-8";
-}
-
 class importer {
 public:
   explicit importer(const import_options& options) : options_(options) {}
 
   imported_users run(std::string_view text) {
-    if (text.starts_with("\xEF\xBB\xBF")) // which spreadsheets write
-      text.remove_prefix(3);
     if (is_json(text))
       read_json_users(text, made_.problems, [this](const import_row& row) {
         if (has_room(row.line))
@@ -222,8 +212,6 @@ private:
     made.who.tenant = row.tenant;
     if (!made.password && row.hash.empty())
       return add("the user has no password: set password or password_hash");
-    if (!base::is_utf8(row.salt))
-      return add(not_utf8_message("salt"));
     if (made.password && !row.hash.empty())
       return add("there is a password and a hash: remove one of them");
     if (!made.password) {
@@ -270,8 +258,6 @@ private:
     if (x.password && base::stands_for_secret(*x.password))
       return add("the password is a placeholder for a missing or hidden value; "
                  "enter the real one");
-    if (x.password && !base::is_utf8(*x.password))
-      return add(not_utf8_message("password"));
     const auto [at, is_new] = lines_.emplace(x.who.name, line_);
     if (!is_new)
       return add("the user is in line " + std::to_string(at->second)

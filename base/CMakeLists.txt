@@ -1,7 +1,7 @@
 troupe_library(base SOURCES cluster_version.cpp DEPENDS Boost::headers OpenSSL::Crypto
   Threads::Threads)
-troupe_batch(troupe_base csv.cpp foreign_format.cpp text_file.cpp time_text.cpp toml.cpp
-  whole_file.cpp csv_file.cpp table_text.cpp process_limits.cpp cell_meaning.cpp
+troupe_batch(troupe_base csv.cpp text_file.cpp time_text.cpp toml.cpp
+  whole_file.cpp csv_file.cpp process_limits.cpp cell_meaning.cpp
   background_task.cpp parallel_loop.cpp)
 troupe_hot_batch(troupe_base ascii.cpp secrets.cpp url_masks.cpp utf8.cpp)
 troupe_hot_batch(troupe_base packed_map.cpp)

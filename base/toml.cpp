@@ -1,6 +1,5 @@
 #include "base/toml.hpp"
 
-#include "base/foreign_format.hpp"
 #include "base/text_file.hpp"
 
 namespace troupe::base {
@@ -43,19 +42,12 @@ std::size_t too_deep(std::string_view text) {
   return 0;
 }
 
-/// @param otherwise  what is wrong if the text is of no other format.
-std::string not_toml(std::string_view text, std::size_t line,
-                     std::string_view otherwise) {
-  auto other = foreign_format(text, line);
-  return other.empty() ? std::string{otherwise} : other;
-}
-
 } // namespace
 
 std::variant<toml::table, toml_mistake> parse_toml(std::string_view text,
                                                    const std::string& name) {
   if (const auto line = line_not_utf8(text))
-    return toml_mistake{line, 1, not_toml(text, line, not_utf8)};
+    return toml_mistake{line, 1, "is not UTF-8"};
   if (const auto line = too_deep(text))
     return toml_mistake{line, 1,
                         "a line has too many dots outside of strings: no key "
@@ -65,7 +57,9 @@ std::variant<toml::table, toml_mistake> parse_toml(std::string_view text,
   } catch (const toml::parse_error& error) {
     const auto at = error.source().begin;
     return toml_mistake{at.line, at.column,
-                        not_toml(text, at.line, error.description())};
+                        std::string{error.description()}
+                          + "; the file must be TOML, where a setting is key = "
+                            "value and a text is in quotes"};
   }
 }
 

@@ -1,5 +1,6 @@
 #include "cli/encryption_commands.hpp"
 
+#include "base/text_file.hpp"
 #include "base/whole_file.hpp"
 #include "cli/data_check.hpp"
 #include "cli/offline_command.hpp"
@@ -83,7 +84,7 @@ int create_encryption_key(const config::storage& settings,
                           server::exit_usage);
   const base::edit_lock lock{file};
   auto text = std::filesystem::exists(file)
-                ? base::read_whole_file(file, storage::key_ring::file_size_max)
+                ? base::read_text_file(file, storage::key_ring::file_size_max)
                 : std::string{};
   const bool is_first = text.empty();
   if (!is_first && !text.ends_with('\n'))
@@ -116,7 +117,7 @@ int rewrap_encryption_keys(const config::storage& settings) try {
                           server::exit_configuration);
   const base::edit_lock lock{file};
   const auto text =
-    base::read_whole_file(file, storage::key_ring::file_size_max);
+    base::read_text_file(file, storage::key_ring::file_size_max);
   const auto keys = server::parse_key_file(text, settings);
   base::replace_file(file, server::key_file_rewrapped(text, keys, settings));
   std::printf("wrapped the keys in %s anew; replace your copies of this file\n",
@@ -279,7 +280,7 @@ int remove_encryption_key(const config::settings& settings,
   base::replace_file(
     keys->file(),
     server::key_file_without(
-      base::read_whole_file(keys->file(), storage::key_ring::file_size_max),
+      base::read_text_file(keys->file(), storage::key_ring::file_size_max),
       id));
   std::printf("removed the key %s from %s\n", id.c_str(), keys->file().c_str());
   return server::exit_success;

@@ -1,5 +1,6 @@
 #include "cli/passwd_commands.hpp"
 
+#include "admin/ctl/ctl_files.hpp"
 #include "admin/ctl/password_input.hpp"
 #include "auth/glob.hpp"
 #include "auth/tenant_name.hpp"
@@ -182,6 +183,10 @@ void passwd_commands::add_to(CLI::App& app) {
                  "How the hashes of EMQX were made: sha256-suffix, "
                  "sha256-prefix, sha512-..., pbkdf2-sha256:ITERATIONS, ...")
     ->type_name("HOW");
+  import_
+    ->add_option("--encoding", encoding_,
+                 std::string{admin::encoding_option.help})
+    ->type_name("NAME");
   add_hashing(*import_);
 
   check_ = passwd_->add_subcommand("check", "Report every problem of a file");
@@ -333,7 +338,9 @@ int passwd_commands::import() const {
   }
   server::password_hasher with{algorithm(), cost_, scram_iterations()};
   auto found = auth::import_users(
-    base::read_text_file(from_, options.limits.file_bytes), options);
+    base::read_text_file(from_, options.limits.file_bytes,
+                         {encoding_, base::named_with::option}),
+    options);
   if (found.users.empty() && found.problems.count == 0)
     throw command_error(server::exit_configuration,
                         from_

@@ -48,6 +48,7 @@ private:
   std::vector<std::string> patterns_;
   std::string tenant_;
   std::string from_;
+  std::string encoding_;
   std::string password_file_;
   std::string algorithm_ = "argon2id";
   std::string hashed_with_;

@@ -1,8 +1,6 @@
 #include "net/psk_file.hpp"
 
 #include "base/secrets.hpp"
-#include "base/text_file.hpp"
-#include "base/utf8.hpp"
 #include "net/tls_context.hpp"
 
 namespace troupe::net {
@@ -26,10 +24,6 @@ psk_table psk_table::parse(std::string_view text, const std::string& file) {
     const auto colon = line.rfind(':');
     if (colon == std::string_view::npos || colon == 0) {
       wrong("is not \"identity:key\"");
-      continue;
-    }
-    if (!base::is_utf8(line.substr(0, colon))) { // RFC 4279, 5.1
-      wrong(base::not_utf8);
       continue;
     }
     const auto key = base::from_hex(line.substr(colon + 1));

@@ -4,6 +4,7 @@
 
 #include "admin/api/api_policy.hpp"
 #include "admin/api/api_request.hpp"
+#include "base/text_file.hpp"
 
 #include <cstdint>
 #include <limits>
@@ -149,6 +150,10 @@ constexpr api_field page_of(std::span<const api_field> fields) {
 /// Of calls that answer pages, among `parameters`.
 inline constexpr api_field page_parameter =
   integer("page", "The page number, starting at 1").in(1, 1'000'000'000);
+inline constexpr api_field encoding_parameter =
+  text("encoding",
+       "The file's encoding, unless it is UTF-8 or has a byte order mark")
+    .one_of(base::text_encodings);
 inline constexpr api_field limit_parameter =
   integer("limit", "The number of rows on a page; 100 by default")
     .in(1, 10'000);

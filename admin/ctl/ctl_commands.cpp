@@ -13,6 +13,7 @@
 #include "admin/ctl/ctl_dead_letters.hpp"
 #include "admin/ctl/ctl_device_commands.hpp"
 #include "admin/ctl/ctl_drain.hpp"
+#include "admin/ctl/ctl_files.hpp"
 #include "admin/ctl/ctl_hops.hpp"
 #include "admin/ctl/ctl_leases.hpp"
 #include "admin/ctl/ctl_listeners.hpp"
@@ -187,6 +188,7 @@ constexpr ctl_argument bans_place[] = {
   {"FILE", "file",
    "A file with one JSON object per line, with the fields as and who, and "
    "optionally by, reason, at and until"},
+  encoding_option,
 };
 constexpr ctl_argument unlock_places[] = {
   {"ADDRESS", "address", "The address that wrong passwords came from"},

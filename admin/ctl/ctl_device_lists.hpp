@@ -2,6 +2,7 @@
 // `troupe ctl device list`, `counts`, `import` and `export`.
 
 #include "admin/ctl/ctl_commands.hpp"
+#include "admin/ctl/ctl_files.hpp"
 #include "admin/operations/devices/device_imports.hpp"
 #include "admin/operations/devices/device_lists.hpp"
 
@@ -39,8 +40,7 @@ inline constexpr ctl_argument import_places[] = {
   {"--replace-credentials", "replace_credentials",
    "Delete old credentials at once, and not when the new ones are used",
    ctl_argument::kind::flag},
-  {"--encoding", "encoding",
-   "The file's encoding, unless it is UTF-8, UTF-16 or GB18030"},
+  encoding_option,
   {"--namespace", "tenant", "The tenant that owns all devices of the file"},
 };
 

@@ -1,6 +1,5 @@
 #include "admin/ctl/ctl_files.hpp"
 
-#include "base/text_file.hpp"
 #include "server/text/json_fields.hpp"
 
 #include <cerrno>
@@ -33,22 +32,19 @@ read_bytes_into(std::string& text, const std::string& name, std::size_t limit) {
   return std::nullopt;
 }
 
-std::optional<ctl_failure> read_file_into(json::object& with,
-                                          std::size_t limit) {
+std::optional<ctl_failure> read_file_into(json::object& with, std::size_t limit,
+                                          base::named_with way) {
   const auto name = server::text_in(with, "file");
   std::string text;
   if (auto failure = read_bytes_into(text, name, limit))
     return failure;
   try {
-    text = base::text_of_lines(std::move(text));
+    with["text"] = base::text_of_lines(
+      std::move(text), {server::text_in(with, "encoding"), way});
   } catch (const base::wrong_encoding& why) {
-    return ctl_failure{server::exit_configuration, name + " " + why.what()};
+    return ctl_failure{server::exit_configuration, name + ": " + why.what()};
   }
-  if (const auto line = base::line_not_utf8(text)) // no JSON could carry it
-    return ctl_failure{server::exit_configuration,
-                       name + ":" + std::to_string(line) + ": "
-                         + std::string{base::not_utf8}};
-  with["text"] = text;
+  with.erase("encoding");
   return std::nullopt;
 }
 

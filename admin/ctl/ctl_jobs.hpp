@@ -1,6 +1,7 @@
 #pragma once
 // `troupe ctl job`: its arguments and its output.
 
+#include "admin/ctl/ctl_files.hpp"
 #include "admin/ctl/ctl_lists.hpp"
 #include "admin/operations/jobs/jobs.hpp"
 
@@ -13,11 +14,12 @@ inline constexpr ctl_argument job_place[] = {job_id_argument,
                                              job_namespace_option};
 inline constexpr ctl_argument job_file_place[] = {
   {"FILE", "file", "A JSON file with the job, as POST /jobs takes it"},
+  encoding_option,
 };
 inline constexpr ctl_argument job_sample_option{
   "--limit", "limit", "The most devices that are named; 20 by default"};
-inline constexpr ctl_argument job_preview_arguments[] = {job_file_place[0],
-                                                         job_sample_option};
+inline constexpr ctl_argument job_preview_arguments[] = {
+  job_file_place[0], encoding_option, job_sample_option};
 inline constexpr ctl_argument job_target_arguments[] = {
   job_id_argument, job_sample_option, job_namespace_option};
 inline constexpr ctl_argument job_approve_arguments[] = {

@@ -3,7 +3,7 @@
 #include "admin/ctl/ctl_files.hpp"
 #include "admin/move/client_list.hpp"
 #include "admin/move/move_operations.hpp"
-#include "base/table_text.hpp"
+#include "base/text_file.hpp"
 #include "server/text/json_fields.hpp"
 #include "server/text/table.hpp"
 #include "server/text/text.hpp"
@@ -43,8 +43,8 @@ public:
     if (const auto failure =
           read_bytes_into(bytes, file_, std::size_t{1} << 28))
       throw ctl_failure{*failure};
-    const auto decoded =
-      base::decode_table(std::move(bytes), text_in(with_, "encoding"));
+    const auto decoded = base::decode_text(
+      std::move(bytes), {text_in(with_, "encoding"), base::named_with::option});
     const auto name = std::filesystem::path{file_}.stem().string();
     auto list =
       decoded ? move::read_client_list(decoded->text, server::printable(name))
@@ -288,9 +288,6 @@ base::result<operation> translate_step(const json::object& with) {
   return handler.translate(with);
 }
 
-constexpr ctl_argument encoding_option{
-  "--encoding", "encoding",
-  "The file's encoding, unless it is UTF-8, UTF-16 or GB18030"};
 constexpr ctl_argument take_arguments[] = {
   {"FILE", "file", "A CSV file with the column clientid, and perhaps branch"},
   {"--namespace", "tenant",

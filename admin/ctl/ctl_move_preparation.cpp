@@ -5,7 +5,7 @@
 #include "admin/operations/errors.hpp"
 #include "base/ascii.hpp"
 #include "base/csv.hpp"
-#include "base/table_text.hpp"
+#include "base/text_file.hpp"
 #include "protocol/topic.hpp"
 #include "server/text/json_fields.hpp"
 
@@ -219,8 +219,8 @@ int copy_to_end(const ctl_exchange& ask, const json::object& with,
   std::string bytes;
   if (const auto failure = read_bytes_into(bytes, file, file_bytes_max))
     return tell_failure(*failure);
-  const auto decoded =
-    base::decode_table(std::move(bytes), text_in(with, "encoding"));
+  const auto decoded = base::decode_text(
+    std::move(bytes), {text_in(with, "encoding"), base::named_with::option});
   const auto topics = decoded ? read_topics(decoded->text) : decoded.error();
   if (!topics)
     return tell_failure({server::exit_usage, server::printable(file) + ": "
@@ -263,8 +263,7 @@ constexpr ctl_argument retained_arguments[] = {
   {"FILE", "file",
    "A topic in each line, as emqx_ctl retainer topics prints them, or a CSV "
    "file with the column topic"},
-  {"--encoding", "encoding",
-   "The file's encoding, unless it is UTF-8, UTF-16 or GB18030"},
+  encoding_option,
   findings_option};
 
 constexpr ctl_command all[] = {

@@ -56,7 +56,7 @@ std::string print_reload(const json::value& answer) {
 // ---- config diff -----------------------------------------------------------
 
 std::optional<ctl_failure> prepare_diff(json::object& with) {
-  return read_file_into(with, std::size_t{16} << 20);
+  return read_file_into(with, std::size_t{16} << 20, base::named_with::iconv);
 }
 
 std::string print_diff(const json::value& answer) {

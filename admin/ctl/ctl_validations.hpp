@@ -2,6 +2,7 @@
 // `troupe ctl validation`: its arguments and its output.
 
 #include "admin/ctl/ctl_commands.hpp"
+#include "admin/ctl/ctl_files.hpp"
 #include "admin/operations/messages/validations.hpp"
 
 namespace troupe::admin::ctl_validations {
@@ -11,6 +12,7 @@ inline constexpr ctl_argument name_place[] = {
 };
 inline constexpr ctl_argument file_place[] = {
   {"FILE", "file", "A JSON file, as POST /schema_validations takes it"},
+  encoding_option,
 };
 
 std::optional<ctl_failure> prepare_file(boost::json::object& with);

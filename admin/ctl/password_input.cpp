@@ -132,11 +132,8 @@ std::string read_password(const std::string& file) {
     if (made.size() > password_max + 5) // with a mark and the line's end
       break;
   }
-  try {
-    made = base::without_mark(std::move(made));
-  } catch (const base::wrong_encoding& why) {
-    throw no_password(name + " " + why.what());
-  }
+  if (made.size() <= password_max + 5)
+    made = base::decode_secret(std::move(made));
   if (made.ends_with('\n'))
     made.pop_back();
   if (made.ends_with('\r'))

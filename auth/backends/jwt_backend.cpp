@@ -5,8 +5,8 @@
 #include "auth/backends/jwt_key_set.hpp"
 #include "auth/backends/pooled_link.hpp"
 #include "base/secrets.hpp"
+#include "base/text_file.hpp"
 #include "base/wall_time.hpp"
-#include "base/whole_file.hpp"
 #include "net/drivers/tls.hpp"
 
 #include <algorithm>
@@ -96,12 +96,14 @@ jwt_public_key public_key_in(const json::object& settings) {
     throw drivers::bad_setting{"public_key: is needed for public-key"};
   if (pem.find(pem_marker) == std::string::npos) {
     try {
-      pem = base::read_whole_file(
+      pem = base::read_text_file(
         pem.starts_with("file://") ? pem.substr(7) : pem, 65'535);
     } catch (const std::filesystem::filesystem_error& failed) {
       throw drivers::bad_setting{
         "public_key: is not in PEM format, and cannot be read as a file: "
         + failed.code().message()};
+    } catch (const base::wrong_encoding& why) {
+      throw drivers::bad_setting{std::string{"public_key: "} + why.what()};
     }
   }
   auto key = jwt_public_key::from_pem(pem);

@@ -84,7 +84,7 @@ void add_env_files(compose_service& service, const import_files& from,
   env_variables variables;
   for (const auto& path : service.env_files) {
     const auto file = std::filesystem::exists(path.text)
-                        ? std::optional{import_files::read(path.text)}
+                        ? std::optional{from.read(path.text)}
                         : from.find(path.text, path.at.file);
     if (!file)
       throw std::runtime_error(path.at.text() + ": the file " + path.text
@@ -133,10 +133,10 @@ compose_service read_emqx_service(const import_files& from,
   known.try_emplace("PWD", env_value{path.parent_path().string(), {}});
   if (const auto beside = path.parent_path() / ".env";
       std::filesystem::is_regular_file(beside))
-    known.merge(read_env_file(import_files::read(beside.string()), scope));
+    known.merge(read_env_file(from.read(beside.string()), scope));
   path.replace_extension(".override" + path.extension().string());
   if (files.size() == 1 && std::filesystem::exists(path))
-    files.push_back(import_files::read(path.string()));
+    files.push_back(from.read(path.string()));
   std::vector<compose_service> all;
   for (const auto& file : files)
     read_compose_file(file, scope, all);

@@ -42,7 +42,7 @@ public:
   }
 
   /// @throws std::runtime_error  a file cannot be read.
-  void copy_into(hocon_value& settings) const {
+  void copy_into(hocon_value& settings, const import_files& from) const {
     hocon_value imports;
     imports.what = hocon_value::kind::object;
     std::vector<std::pair<std::string, path>> pending;
@@ -52,11 +52,11 @@ public:
       pending.pop_back();
       if (imports.find(next.first) != nullptr)
         continue;
-      // Comments may have any encoding, and troupe.toml has at most 1 MB.
+      // Comments are left out, because troupe.toml has at most 1 MB.
       hocon_value content;
       content.quoted = true;
       content.text = rules::sql::protobuf::without_comments(
-        import_files::read(next.second.string()).text);
+        from.read(next.second.string()).text);
       for (const auto& name :
            rules::sql::protobuf::imported_paths(content.text))
         if (const auto file = locate(name, next.second); !file.empty())
@@ -96,7 +96,7 @@ private:
 base::result<hocon_value> with_bundle_files(hocon_value schema,
                                             const import_files& from) try {
   if (const auto* const root_path = schema.find("source", "root_proto_path"))
-    proto_bundle{*root_path, from}.copy_into(schema);
+    proto_bundle{*root_path, from}.copy_into(schema, from);
   return schema;
 } catch (const std::runtime_error& why) {
   return base::error{base::error_kind::invalid, why.what()};

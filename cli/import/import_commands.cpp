@@ -74,6 +74,10 @@ CLI::App* import_commands::add_broker(const char* name, const char* files) {
                  "directory is a node's folder from troupe setup")
     ->type_name("DIR")
     ->required();
+  to->add_option(
+      "--encoding", encoding_,
+      "The encoding of the files that are not UTF-8, such as gb18030")
+    ->type_name("NAME");
   to->add_flag("--replace", replace_,
                "Replace existing files. The sections cluster, ctl, http and "
                "node of troupe.toml are kept");
@@ -114,7 +118,7 @@ int import_commands::run() const try {
 
 int import_commands::make() const {
   const auto directory = fs::absolute(directory_).lexically_normal();
-  import_files from{files_};
+  import_files from{files_, encoding_};
   import_draft draft;
   embedded_files embedded{directory / "emqx-files"};
   if (mosquitto_->parsed())

@@ -32,6 +32,7 @@ private:
   std::vector<std::string> files_;
   std::string directory_;
   std::string service_;
+  std::string encoding_;
   bool replace_ = false;
 };
 

@@ -3,7 +3,6 @@
 #include "admin/operations/access/api_keys.hpp"
 #include "auth/acl.hpp"
 #include "base/message_size.hpp"
-#include "base/text_file.hpp"
 #include "base/utf8.hpp"
 #include "config/load.hpp"
 #include "config/text.hpp"
@@ -50,7 +49,7 @@ void import_draft::set(const std::string& key, std::string toml,
   const bool is_text = base::is_utf8(toml);
   settings_[key] = {std::move(toml), from, refusal};
   if (!is_text)
-    refuse(key, "the value " + std::string{base::not_utf8});
+    refuse(key, "the value is not UTF-8");
 }
 
 void import_draft::set_text(const std::string& key, const std::string& text,

@@ -2,6 +2,7 @@
 
 #include "auth/user_table.hpp"
 #include "base/text_file.hpp"
+#include "base/whole_file.hpp"
 #include "cli/import/emqx4_export.hpp"
 #include "cli/import/emqx_archive.hpp"
 
@@ -90,14 +91,21 @@ import_files::assumed_file(const std::string& path) const {
   return found->second;
 }
 
-import_file import_files::read(const std::string& name) {
+import_file import_files::read(const std::string& name) const {
   try {
     if (auto outline = abridged_emqx4_export(name))
       return {.name = name, .text = std::move(*outline), .is_abridged = true};
-    auto text = base::read_text_file(name, auth::user_limits{}.file_bytes);
+    auto bytes = base::read_whole_file(name, auth::user_limits{}.file_bytes);
+    // EMQX writes its own files in UTF-8, beside those that people have edited.
+    const base::text_encoding encoding{
+      base::line_not_utf8(bytes) == 0 ? "" : encoding_,
+      base::named_with::option};
+    auto text = base::text_of_lines(std::move(bytes), encoding);
     // A carriage return that ends a comment must not hide the next line.
     std::replace(text.begin(), text.end(), '\r', '\n');
     return {name, std::move(text)};
+  } catch (const base::wrong_encoding& why) {
+    throw base::wrong_encoding(name + ": " + why.what());
   } catch (const fs::filesystem_error& why) {
     throw std::runtime_error(
       name + ": cannot be read: "
@@ -118,7 +126,9 @@ import_file import_files::open_archive(const std::string& name) {
           "cluster.hocon"};
 }
 
-import_files::import_files(const std::vector<std::string>& names) {
+import_files::import_files(const std::vector<std::string>& names,
+                           std::string encoding)
+  : encoding_(std::move(encoding)) {
   for (const auto& name : names) {
     auto file =
       emqx_archive::is_archive(name) ? open_archive(name) : read(name);

@@ -27,8 +27,9 @@ struct import_file {
 /// `/etc/mosquitto/passwd` lies beside it, or beside the one that was named.
 class import_files {
 public:
+  /// @param encoding  of the files that are not UTF-8; may be empty
   /// @throws std::runtime_error  one cannot be read, or is no text
-  explicit import_files(const std::vector<std::string>& names);
+  import_files(const std::vector<std::string>& names, std::string encoding);
 
   /// Without the empty ones.
   const std::vector<import_file>& named() const { return named_; }
@@ -60,7 +61,7 @@ public:
   std::string place_of(const std::string& path, const std::string& by) const;
 
   /// @throws std::runtime_error  it cannot be read, or is no text
-  static import_file read(const std::string& name);
+  import_file read(const std::string& name) const;
 
   /// An empty file is accepted only where a configuration refers to it.
   /// @throws std::runtime_error  one was named that `find` never returned
@@ -75,6 +76,7 @@ private:
   std::optional<import_file> look_for(const std::string& path,
                                       const std::string& by) const;
 
+  std::string encoding_;
   // Both are by the path in the container.
   std::map<std::string, std::string> mounts_;
   std::map<std::string, import_file> assumed_;

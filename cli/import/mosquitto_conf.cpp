@@ -139,7 +139,7 @@ private:
     const auto listener = listener_;
     const auto bridge = bridge_;
     for (const auto& name : names)
-      read(import_files::read(name), true);
+      read(from_.read(name), true);
     listener_ = listener;
     bridge_ = bridge;
   }

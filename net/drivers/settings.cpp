@@ -2,6 +2,7 @@
 #include "net/drivers/settings.hpp"
 
 #include "base/ascii.hpp"
+#include "base/text_file.hpp"
 #include "base/whole_file.hpp"
 #include "net/drivers/failure.hpp"
 
@@ -182,7 +183,7 @@ std::string secret_of(const json::object& in, std::string_view name) {
     return secret;
   const auto path = secret.substr(scheme.size());
   try {
-    secret = base::read_whole_file(path, 65'535);
+    secret = base::decode_secret(base::read_whole_file(path, 65'535));
   } catch (const std::filesystem::filesystem_error& failed) {
     throw bad_setting{std::string{name} + ": cannot read " + cited(path) + ": "
                       + failed.code().message()};
@@ -192,10 +193,6 @@ std::string secret_of(const json::object& in, std::string_view name) {
     if (secret.find(cipher) != std::string::npos)
       throw bad_setting{std::string{name} + ": " + cited(path)
                         + " has encryption keys: name a file with the secret"};
-  // All other bytes stay, because a secret need not be text.
-  if (constexpr std::string_view mark = "\xEF\xBB\xBF";
-      secret.starts_with(mark))
-    secret.erase(0, mark.size());
   secret.erase(secret.find_last_not_of("\r\n") + 1);
   return secret;
 }

@@ -26,6 +26,21 @@ constexpr std::uint64_t largest_file = std::uint64_t{1} << 30;
 constexpr std::chrono::minutes look_after{1};
 constexpr std::size_t spare_lines = 1'000;
 
+/// A crash may leave zeros or half a character at the end of the node's own
+/// file. One zero takes their place, from which `read_bans` knows of the crash.
+base::decoded_text read_own_bans(const std::filesystem::path& file) {
+  auto bytes = base::read_whole_file(file, largest_file);
+  if (auto whole = base::decode_text(bytes))
+    return std::move(*whole);
+  while (!bytes.empty() && static_cast<signed char>(bytes.back()) <= 0)
+    bytes.pop_back();
+  auto rest = base::decode_text(std::move(bytes));
+  if (!rest)
+    throw std::runtime_error(file.string() + ": " + rest.error().message);
+  rest->text += '\0';
+  return std::move(*rest);
+}
+
 } // namespace
 
 listed_bans read_bans_file(const std::string& file) try {
@@ -58,10 +73,11 @@ void bans::load(actors::admission& into) {
     return;
   auth::ban_reading read;
   try {
-    const auto text = base::read_text_file(file_, largest_file);
+    const auto saved = read_own_bans(file_);
     into.load([&](auth::ban_table& to) {
-      read = auth::read_bans(text, file_.string(), base::wall_ms(), to);
+      read = auth::read_bans(saved.text, file_.string(), base::wall_ms(), to);
     });
+    read.can_grow = read.can_grow && saved.encoding == "utf-8";
   } catch (const std::filesystem::filesystem_error& e) {
     throw std::runtime_error(e.what());
   }

@@ -3,12 +3,14 @@
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/shards/shared_state.hpp"
 #include "base/secrets.hpp"
+#include "base/text_file.hpp"
 #include "server/access/account_tables.hpp"
 #include "server/process/start_wait.hpp"
 #include "server/text/json_fields.hpp"
 
 #include <filesystem>
-#include <fstream>
+#include <limits>
+#include <sstream>
 #include <stdexcept>
 
 namespace troupe::server {
@@ -77,17 +79,20 @@ imported_record imported_line(std::string_view line) {
 void read_import_lines(
   const std::string& file,
   const std::function<std::string(std::string_view)>& use) {
-  std::ifstream in{file};
-  if (!in || !std::filesystem::is_regular_file(file))
+  std::istringstream in;
+  try {
+    in.str(
+      base::read_text_file(file, std::numeric_limits<std::uint32_t>::max()));
+  } catch (const std::filesystem::filesystem_error&) {
     throw std::runtime_error(
       file
       + ": cannot be read; copy it from the output of "
         "troupe import, or remove auth.users.import_file");
+  }
   bool has_ended = false;
   std::size_t number = 0;
   for (std::string line; std::getline(in, line);) {
-    if (++number == 1 && line.starts_with("\xEF\xBB\xBF"))
-      line.erase(0, 3);
+    ++number;
     line.erase(line.find_last_not_of(" \t\r") + 1);
     if (line.empty() || line.front() == '#')
       continue;

@@ -1,6 +1,7 @@
 #include "server/settings/encryption_keys.hpp"
 
 #include "base/secrets.hpp"
+#include "base/text_file.hpp"
 #include "base/whole_file.hpp"
 #include "net/drivers/login_gate.hpp"
 #include "server/process/service_manager.hpp"
@@ -167,7 +168,9 @@ std::string key_file_text(const config::settings& settings) try {
       file
       + " is in the data directory, so a copy of the data would have its key; "
         "move the file elsewhere, such as to /etc/troupe");
-  return base::read_whole_file(file, storage::key_ring::file_size_max);
+  return base::read_text_file(file, storage::key_ring::file_size_max);
+} catch (const base::wrong_encoding& why) {
+  throw key_file_error(std::string{"the key file "} + why.what());
 } catch (const std::filesystem::filesystem_error& failure) {
   throw key_file_error("the key file " + settings.storage.encryption_key_file
                        + " cannot be read: " + failure.code().message()

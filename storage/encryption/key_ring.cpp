@@ -52,10 +52,10 @@ base::result<key_ring> key_ring::parse(std::string_view text,
   ring.file_ = std::move(file);
   std::istringstream lines;
   try {
-    lines.str(base::without_mark(std::string{text}));
+    lines.str(base::text_of_lines(std::string{text}));
   } catch (const base::wrong_encoding& wrong) {
     return base::error{base::error_kind::invalid,
-                       "the key file " + ring.file_ + ' ' + wrong.what()};
+                       "the key file " + ring.file_ + ": " + wrong.what()};
   }
   std::size_t number = 0;
   for (std::string line; std::getline(lines, line);) {

@@ -138,7 +138,7 @@ BOOST_AUTO_TEST_CASE(pbkdf2_sha512_and_bcrypt_of_emqx_are_taken) {
 
 BOOST_AUTO_TEST_CASE(a_csv_with_passwords_is_taken) {
   const auto found =
-    users("\xEF\xBB\xBFuser_id,password,is_superuser\nalice,\"a,b\",true\n");
+    users("user_id,password,is_superuser\nalice,\"a,b\",true\n");
   BOOST_TEST(found.at(0).password.value() == "a,b");
   BOOST_TEST(found.at(0).who.superuser);
   BOOST_TEST(found.at(0).line == 2U);

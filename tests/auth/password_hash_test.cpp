@@ -294,6 +294,9 @@ BOOST_AUTO_TEST_CASE(base64_takes_what_it_makes_and_nothing_else) {
     BOOST_TEST(!from_base64(x, base64::padded).has_value(), x);
   for (const auto* x : {"Zm8=", "Zm9", "Z", "Zm.8"})
     BOOST_TEST(!from_base64(x, base64::unpadded).has_value(), x);
+  BOOST_TEST((from_base64("Zm9=", base64::lenient) == "fo"));
+  for (const auto* x : {"Zm8", "Zm=8", "    Zm8=", "Zm8v----", "Zm8v\n\n\n\n"})
+    BOOST_TEST(!from_base64(x, base64::lenient).has_value(), x);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

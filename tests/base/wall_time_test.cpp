@@ -16,6 +16,10 @@ BOOST_AUTO_TEST_CASE(times_are_read_with_any_offset) {
              == 951827415500);
   BOOST_TEST(read_time("2000-02-29 08:00:15.50-04:30").value() == 951827415500);
   BOOST_TEST(print_time(951827415500) == "2000-02-29T12:30:15Z");
+  BOOST_TEST(troupe::base::print_time_ms(951827415007)
+             == "2000-02-29T12:30:15.007Z");
+  BOOST_TEST(read_time("1970-01-01T00:00:00.9996z").value() == 999);
+  BOOST_TEST(print_time(INT64_MAX) == "9999-12-31T23:59:59Z");
 }
 
 BOOST_AUTO_TEST_CASE(what_is_no_time_is_not_read) {

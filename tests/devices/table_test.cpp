@@ -1,6 +1,6 @@
 // CSV files of devices as spreadsheets save them, and as an export writes them.
 
-#include "base/table_text.hpp"
+#include "base/text_file.hpp"
 #include "devices/device_table.hpp"
 
 #include <boost/test/unit_test.hpp>
@@ -11,12 +11,6 @@ using namespace troupe;
 using namespace std::string_literals;
 
 namespace {
-
-/// The encoding and the text, or the error.
-std::string decoded(const std::string& bytes, std::string_view encoding = {}) {
-  const auto table = base::decode_table(bytes, encoding);
-  return table ? table->encoding + ": " + table->text : table.error().message;
-}
 
 std::vector<devices::table_row> rows_of(const std::string& text) {
   auto table = devices::device_table::open(text);
@@ -55,36 +49,6 @@ std::string cell_of(std::string_view text) {
 }
 
 } // namespace
-
-BOOST_AUTO_TEST_CASE(the_encodings_of_spreadsheets_are_recognized) {
-  BOOST_TEST(decoded("a,上海") == "utf-8: a,上海");
-  BOOST_TEST(decoded("\xEF\xBB\xBFx,上海") == "utf-8: x,上海");
-  BOOST_TEST(decoded("a,\xC9\xCF\xBA\xA3") == "gb18030: a,上海");
-  BOOST_TEST(decoded("\x84\x31\x95\x33x,\xC9\xCF") == "gb18030: x,上");
-  BOOST_TEST(decoded("\xFF\xFEx\0\t\0\x0A\x4E"s) == "utf-16: x\t上");
-  BOOST_TEST(decoded("\xEF\xBB\xBFx,上", "gb18030") == "utf-8: x,上");
-}
-
-BOOST_AUTO_TEST_CASE(a_text_longer_than_one_conversion_is_converted_whole) {
-  std::string bytes;
-  std::string expected = "gb18030: ";
-  for (int i = 0; i < 20'000; ++i) {
-    bytes += "x\xC9\xCF";
-    expected += "x上";
-  }
-  BOOST_TEST((decoded(bytes) == expected));
-}
-
-BOOST_AUTO_TEST_CASE(an_ambiguous_or_damaged_file_is_refused_with_its_line) {
-  const auto western = "name\nZ\xFCrich"s; // It is valid GB18030 too.
-  BOOST_TEST(mentions(decoded(western), "line 2 is not UTF-8"));
-  BOOST_TEST(decoded(western, "windows-1252") == "windows-1252: name\nZürich");
-  BOOST_TEST(mentions(decoded("a\n\xC9\xCF\n\xC9"), "line 3 is not valid gb"));
-  BOOST_TEST(mentions(decoded("上海市浦东新区世纪大道一号\n\xC9\xCF"),
-                      "line 2 is not valid utf-8"));
-  BOOST_TEST(mentions(decoded("PK\x03\x04..."), "save its sheet as CSV"));
-  BOOST_TEST(mentions(decoded("a", "utf-7"), "has to be one of"));
-}
 
 BOOST_AUTO_TEST_CASE(each_way_to_save_a_table_gives_the_same_rows) {
   for (const auto* text : {
@@ -178,7 +142,7 @@ BOOST_AUTO_TEST_CASE(importing_an_exported_row_changes_nothing) {
     const std::vector<std::string> columns{"a,\"b\"", "other"};
     auto file = devices::table_header(columns);
     devices::append_table_row(file, device, "=east/01", columns);
-    const auto text = base::decode_table(file, {})->text;
+    const auto text = base::decode_text(file)->text;
     const auto row = rows_of(text).at(0);
     BOOST_TEST((row.problem + row.name + row.group) == "-007=east/01");
     auto settings = device.settings;
@@ -187,16 +151,6 @@ BOOST_AUTO_TEST_CASE(importing_an_exported_row_changes_nothing) {
     BOOST_TEST(row.attributes.at(0).second == value);
     BOOST_TEST(devices::device_table::open(text)->unknown_columns().empty());
   }
-}
-
-BOOST_AUTO_TEST_CASE(big5_is_not_taken_for_gb18030) {
-  const auto branch = "group\n\xAD\xBB\xB4\xE4\xA4\xC0\xA6\xE6"s;
-  BOOST_TEST(mentions(decoded(branch), "line 2 is not UTF-8"));
-  BOOST_TEST(decoded(branch, "big5") == "big5: group\n香港分行");
-  // The first is 港 in Big5, and a rare character in GB18030.
-  BOOST_TEST(base::decode_table("a,\xB4\xE4", {})->is_uncertain);
-  BOOST_TEST(!base::decode_table("a,\xB4\xE4", "gb18030")->is_uncertain);
-  BOOST_TEST(!base::decode_table("a,\xC9\xCF\xBA\xA3", {})->is_uncertain);
 }
 
 BOOST_AUTO_TEST_CASE(a_placeholder_or_a_damaged_cell_is_no_secret) {

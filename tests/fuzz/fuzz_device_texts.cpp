@@ -3,7 +3,7 @@
 
 #include "admin/http/byte_range.hpp"
 #include "base/csv_file.hpp"
-#include "base/table_text.hpp"
+#include "base/text_file.hpp"
 #include "devices/device_table.hpp"
 #include "devices/file_link.hpp"
 #include "devices/job_window.hpp"
@@ -38,7 +38,7 @@ void read_as_devices(std::string_view text) {
 }
 
 void read_as_spreadsheet(std::string_view input) {
-  const auto table = base::decode_table(std::string{input}, {});
+  const auto table = base::decode_text(std::string{input});
   if (!table)
     return;
   read_as_devices(table->text);

@@ -147,7 +147,9 @@ BOOST_AUTO_TEST_CASE(files_in_other_forms_are_named_with_their_conversion) {
     wide += {c, '\0'};
   how = all.server();
   how.certificate_file = all.files.write("wide.pem", wide);
-  fails(how, "wide.pem", "is UTF-16");
+  BOOST_TEST(error_of(how) == "no error");
+  how.certificate_file = all.files.write("unmarked.pem", wide.substr(2));
+  fails(how, "unmarked.pem", "line 1 has a zero byte");
 }
 
 BOOST_AUTO_TEST_CASE(a_byte_order_mark_hides_no_certificate) {
@@ -256,12 +258,6 @@ BOOST_AUTO_TEST_CASE(every_line_that_is_wrong_is_named) {
           "keys:8: the key"})
       BOOST_TEST(said.find(where) != said.npos, said << " has " << where);
     BOOST_TEST(said.find("keys:1") == said.npos);
-  }
-  try {
-    net::psk_table::parse("# caf\xE9\ncaf\xE9:" + key + '\n', "keys");
-    BOOST_FAIL("it was taken");
-  } catch (const net::tls_error& e) {
-    BOOST_TEST(std::string_view{e.what()}.starts_with("keys:2: is not UTF-8"));
   }
   for (const std::string empty : {"", "# nothing\n"})
     BOOST_CHECK_THROW(net::psk_table::parse(empty, "keys"), net::tls_error);

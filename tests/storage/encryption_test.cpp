@@ -166,9 +166,10 @@ BOOST_AUTO_TEST_CASE(a_key_file_may_come_from_a_windows_editor) {
   std::string wide = "\xFF\xFE";
   for (const char c : line)
     wide += {c, '\0'};
-  const auto keys = key_ring::parse(wide, "keys");
+  BOOST_TEST(!!key_ring::parse(wide, "keys"));
+  const auto keys = key_ring::parse(wide.substr(2), "keys");
   BOOST_REQUIRE(!keys);
-  BOOST_TEST(contains(keys.error().message, "UTF-16"));
+  BOOST_TEST(contains(keys.error().message, "line 1 has a zero byte"));
 }
 
 BOOST_FIXTURE_TEST_CASE(every_changed_byte_of_a_header_is_damage, fixture) {

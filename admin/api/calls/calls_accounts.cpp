@@ -10,6 +10,7 @@
 #include "admin/operations/errors.hpp"
 #include "auth/user_import.hpp"
 #include "base/tenant_name.hpp"
+#include "base/text_file.hpp"
 #include "server/access/chain_plan.hpp"
 #include "server/access/password_hasher.hpp"
 #include "server/broker.hpp"
@@ -494,10 +495,15 @@ api_result import_users(api_server& api, const api_request& request) {
   if (!hashes)
     return api_result::failure(400, "BAD_REQUEST", hashes.error());
   options.hashes = hashes.value();
+  const auto file = base::decode_text(
+    std::string{request.body.as_string()},
+    {request.parameter("encoding"), base::named_with::parameter});
+  if (!file)
+    return to_api(file.error());
   server::password_hasher hasher{user_settings(api)};
   const auto work = [&] {
     ::setpriority(PRIO_PROCESS, static_cast<id_t>(::gettid()), nice);
-    auto read = auth::import_users(request.body.as_string(), options);
+    auto read = auth::import_users(file->text, options);
     if (read.problems.count == 0)
       hasher.run_all(read.users, read.problems);
     return read;
@@ -549,6 +555,7 @@ constexpr api_field import_parameters[] = {
        "plain or hash; ignored, because the file's columns say which it is"),
   text("hashed_with", "The algorithm of the hashes, as for troupe passwd "
                       "import; sha256-suffix by default"),
+  encoding_parameter,
   text("ns", "The tenant of the users for whom the file names none, or "
              "@head-office")
     .in(1, static_cast<std::int64_t>(base::tenant_name_max)),

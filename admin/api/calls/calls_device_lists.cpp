@@ -12,7 +12,7 @@
 #include "admin/operations/devices/device_lists.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_services.hpp"
-#include "base/table_text.hpp"
+#include "base/text_file.hpp"
 #include "devices/catalog.hpp"
 
 #include <algorithm>
@@ -133,7 +133,7 @@ api_result import_csv(api_server& api, const api_request& request) {
   const auto started = api.runner().services().imports->start(
     node,
     {.tenant = *tenant,
-     .encoding = request.parameter("encoding"),
+     .encoding = {request.parameter("encoding"), base::named_with::parameter},
      .dry_run = request.parameter("dry_run") == "true",
      .replace_credentials = request.parameter("replace_credentials") == "true"},
     [&] { return read_upload(node, *request.upload); }, request.who.tenant);
@@ -223,8 +223,7 @@ constexpr api_field import_parameters[] = {
           "Deletes the old secrets or certificates at once, and not when a "
           "device has used its new one"),
   boolean("wait", "false answers as soon as the file has arrived"),
-  text("encoding", "By default UTF-8, UTF-16 and GB18030 are recognized")
-    .one_of(base::table_encodings),
+  encoding_parameter,
   text("namespace", "The tenant that owns all devices of the file, or "
                     "@head-office for the new devices that have no namespace")};
 constexpr api_field page_parameters[] = {page_parameter, limit_parameter};

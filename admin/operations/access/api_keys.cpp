@@ -3,7 +3,6 @@
 #include "base/ascii.hpp"
 #include "base/secrets.hpp"
 #include "base/text_file.hpp"
-#include "base/utf8.hpp"
 #include "base/wall_time.hpp"
 #include "config/text.hpp"
 #include "server/text/json_fields.hpp"
@@ -242,7 +241,7 @@ std::vector<api_key> read_key_file(std::string_view text,
       wrong("expected key:secret or key:secret:role");
       continue;
     }
-    if (!base::is_utf8(line) || has_control(line)) {
+    if (has_control(line)) {
       wrong("has to be UTF-8 without control characters");
       continue;
     }

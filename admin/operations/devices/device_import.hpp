@@ -1,6 +1,8 @@
 #pragma once
 // The state of one import of devices.
 
+#include "base/text_file.hpp"
+
 #include <boost/json/object.hpp>
 
 #include <atomic>
@@ -15,8 +17,8 @@
 namespace troupe::admin {
 
 struct device_import_options {
-  std::string tenant{};   ///< owns the devices; empty: their groups decide
-  std::string encoding{}; ///< empty: it is detected
+  std::string tenant{}; ///< owns the devices; empty: their groups decide
+  base::text_encoding encoding{};
   bool dry_run = false;
   bool replace_credentials = false; ///< see `credential_import`
   /// The caller has named `@head-office` for the rows without a namespace.

@@ -5,8 +5,8 @@
 #include "admin/operations/devices/device_importer.hpp"
 #include "admin/operations/devices/device_lookups.hpp"
 #include "admin/operations/errors.hpp"
-#include "base/table_text.hpp"
 #include "base/tenant_name.hpp"
+#include "base/text_file.hpp"
 #include "server/text/json_fields.hpp"
 
 #include <exception>
@@ -109,7 +109,7 @@ base::result<std::shared_ptr<device_import>> device_import_service::start(
     return bytes.error();
   if (bytes->size() > node.options.device_limits.import_bytes_max)
     return import_too_large(node);
-  auto decoded = base::decode_table(std::move(*bytes), options.encoding);
+  auto decoded = base::decode_text(std::move(*bytes), options.encoding);
   if (!decoded)
     return decoded.error();
 
@@ -126,13 +126,8 @@ base::result<std::shared_ptr<device_import>> device_import_service::start(
 
   auto progress =
     std::make_shared<device_import>(node.options.name, std::move(options));
-  progress->update([&](device_import_report& report) {
-    report.encoding = decoded->encoding;
-    if (decoded->is_uncertain)
-      report.warnings.emplace_back(
-        "The file was read as GB18030, but its few Chinese characters could "
-        "also be Big5. If they are garbled, save it as CSV in UTF-8.");
-  });
+  progress->update(
+    [&](device_import_report& report) { report.encoding = decoded->encoding; });
   remember(progress);
   const auto accepted =
     workers_.submit([&node, progress, held = std::move(input)]() mutable {

@@ -15,7 +15,7 @@ operation_result import_devices::run(const operation_context& context) const {
   const auto started = context.services.imports->start(
     context.node.shared(),
     {.tenant = tenant,
-     .encoding = encoding,
+     .encoding = {encoding, base::named_with::option},
      .dry_run = dry_run,
      .replace_credentials = replace_credentials},
     [this]() -> base::result<std::string> {

@@ -4,7 +4,7 @@
 
 #include <boost/test/unit_test.hpp>
 
-BOOST_AUTO_TEST_SUITE(foreign_format_test)
+BOOST_AUTO_TEST_SUITE(toml_test)
 
 using namespace troupe;
 
@@ -23,20 +23,9 @@ void says(std::string_view text, std::string_view what) {
 
 } // namespace
 
-BOOST_AUTO_TEST_CASE(files_of_other_programs_are_recognised) {
-  says("# x\nlistener 1883\n", "2: this has the syntax of Mosquitto's files");
-  says("user alice\ntopic read a/#\n", "Mosquitto");
-  says("node {\n  name = \"a\"\n}\n", "HOCON, the syntax of emqx.conf");
-  says("listeners.tcp.default {\n}\n", "HOCON, the syntax of emqx.conf");
-  says("{allow, all}.\n", "EMQX's acl.conf");
-  says("{\"mqtt\": {}}", "JSON");
-  says("mqtt:\n  max_inflight: 4\n", "YAML");
-  says("-----BEGIN CERTIFICATE-----\nMII\n", "PEM");
-  says("0\x82\x03\xE9\x30\x82", "binary");
-}
-
 BOOST_AUTO_TEST_CASE(a_text_without_quotes_is_explained_and_not_repeated) {
-  says("bind = 0.0.0.0:1883 # all\n", "must be in quotes");
+  says("bind = 0.0.0.0:1883 # all\n", "a text is in quotes");
+  says("# x\nlistener 1883\n", "the file must be TOML");
   BOOST_TEST(mistake_in("password = hunter2\n").find("hunter2")
              == std::string::npos);
 }
