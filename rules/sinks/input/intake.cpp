@@ -355,7 +355,8 @@ void intake::add(const connectors::arrival& what,
     parts.properties = {};
     return letters.push_back(
       give_up(protocol::message::make(parts),
-              refusal + "; this dead letter lacks its payload and properties"));
+              (what.defect.empty() ? "" : what.defect + "; ") + refusal
+                + "; this dead letter lacks its payload and properties"));
   }
   if (!what.defect.empty())
     letters.push_back(give_up(message, what.defect));
