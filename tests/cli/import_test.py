@@ -115,6 +115,13 @@ class Mosquitto(InFolder):
         self.assertEqual("all", self.settings()["mqtt"]["copy_per_subscription"])
         self.assertNotIn("allow_duplicate_messages", said)
 
+    def test_a_packet_size_that_no_cluster_carries_is_lowered_with_a_note(self) -> None:
+        for line, size in (("persistence true", "256MB"), ("max_packet_size 0", "256MB"),
+                           ("message_size_limit 104857600", "100MB")):
+            said = self.bring("mosquitto", self.write("m.conf", line + "\n"), more=("--replace",))
+            self.assertEqual("8MB", self.settings()["mqtt"]["max_packet_size"])
+            self.assertIn(f"mqtt.max_packet_size is written as 8MB instead of {size}", said)
+
     def test_sessions_get_no_expiry_that_the_file_does_not_name(self) -> None:
         self.bring("mosquitto", self.write("m.conf", "persistence true\n"))
         self.assertNotIn("session_expiry_interval", self.settings()["mqtt"])
@@ -264,6 +271,7 @@ class Emqx(InFolder):
                           "retry_interval": "30s", "offline_qos0": True,
                           "copy_per_subscription": "all",
                           "max_mqueue_len": "infinity"}, got["mqtt"])
+        self.assertIn("mqtt.max_packet_size is written as 8MB instead of 10MB", said)
         listeners = got["listeners"]
         self.assertEqual({"bind": "0.0.0.0:1883", "max_connections": 1024000, "lenient": True},
                          listeners["tcp"]["default"])

@@ -31,6 +31,8 @@ troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS
 set_tests_properties(cluster_processes_promise_sessions PROPERTIES RUN_SERIAL TRUE)
 troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPTS any_node)
 also_with_long_cases(cluster_processes_any_node)
+troupe_scripts(cluster_processes TIER standard LABELS members SCRIPTS large_messages)
+also_with_long_cases(cluster_processes_large_messages)
 troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 NEEDS server_faults
   SCRIPTS lists)
 troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 NEEDS root SCRIPTS
