@@ -71,10 +71,11 @@ troupe_hot_batch(troupe_actors clients/session/session_deliver.cpp clients/sessi
   clients/session/session_send.cpp
   clients/session/session_qos2.cpp clients/session/session_retained.cpp clients/session/subscription_handler.cpp
   clients/access/shared_refusals.cpp clients/connection/topic_aliases.cpp
-  runtime/pinned_actor.cpp shards/reactor.cpp clients/delivery/router.cpp runtime/event_loop_trace.cpp
+  runtime/pinned_actor.cpp runtime/event_loop.cpp assembly.cpp clients/client_reactor.cpp
+  routing/routing_reactor.cpp clients/delivery/router.cpp runtime/event_loop_trace.cpp
   clients/delivery/client_table.cpp routing/inbox.cpp clients/delivery/match_cache.cpp
   clients/groups/member_watch.cpp clients/groups/stall_watch.cpp clients/groups/group_lines.cpp clients/groups/poison_watch.cpp
-  clients/groups/member_choice.cpp routing/outboxes.cpp shards/shared_state.cpp
+  clients/groups/member_choice.cpp routing/outboxes.cpp
   clients/delivery/catch_up_requests.cpp clients/session/session_device_topics.cpp
   clients/session/session_acks.cpp clients/session/session_requests.cpp clients/session/session_backlog.cpp clients/groups/group_exits.cpp)
 troupe_hot_batch(troupe_actors shards/shard_actor.cpp shards/applier.cpp
@@ -102,7 +103,9 @@ troupe_batch(troupe_actors node.cpp node_listeners.cpp clients/load_watch.cpp
   operations/client_mover.cpp operations/delayed_messages.cpp operations/shard_barrier.cpp
   shards/backup/backup_cut.cpp shards/backup/backup_port.cpp shards/backup/offline_shards.cpp
   shards/gap_repair.cpp clients/login/gap_visit.cpp routing/metadata/cluster_versions.cpp
-  shards/backup/new_history.cpp shards/replica_checksums.cpp rules/validations.cpp)
+  shards/backup/new_history.cpp shards/replica_checksums.cpp rules/validations.cpp
+  shards/shared_state.cpp routing/shard_requests.cpp operations/version_steps.cpp
+  rules/message_reports.cpp)
 troupe_batch(troupe_actors shards/early_claim_granter.cpp shards/early_claim_sender.cpp
   clients/connection/connection_orders.cpp clients/access/response_topics.cpp clients/session/stream_readers.cpp
   streams/stream_catalog.cpp clients/session/stream_subscription.cpp streams/stream_watch.cpp
@@ -119,7 +122,8 @@ troupe_batch(troupe_actors shards/early_claim_granter.cpp shards/early_claim_sen
   devices/job_queuer.cpp devices/job_watch.cpp devices/offer_check.cpp
   devices/scoped_records.cpp devices/approval_rules.cpp devices/job_candidates.cpp
   devices/job_counter.cpp devices/job_roster.cpp devices/job_rollout.cpp devices/job_store.cpp
-  devices/job_commands.cpp devices/job_sweep.cpp routing/origins.cpp clients/connection/connection_claim.cpp
+  devices/job_commands.cpp devices/job_sweep.cpp routing/origins.cpp
+  clients/events/client_origins.cpp devices/device_shared.cpp clients/connection/connection_claim.cpp
   clients/access/client_access_devices.cpp clients/client_trace.cpp
   clients/message_trace.cpp shards/split/held_work.cpp shards/split/node_switch.cpp routing/shard_layout.cpp
   clients/access/stored_logins.cpp operations/offline_sessions.cpp

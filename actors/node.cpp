@@ -1,5 +1,6 @@
 #include "actors/node.hpp"
 
+#include "actors/assembly.hpp"
 #include "actors/clients/access/device_authenticator.hpp"
 #include "actors/clients/access/shared_revocations.hpp"
 #include "actors/clients/connection/connection.hpp"
@@ -13,6 +14,7 @@
 #include "actors/supervisor.hpp"
 #include "base/process_limits.hpp"
 #include "shard/state/row_codec.hpp"
+#include "shard/streams/stream_codec.hpp"
 #include "storage/keys.hpp"
 
 #include <caf/all.hpp>
@@ -58,6 +60,22 @@ start_actor_system(caf::actor_system_config& config) {
   return started;
 }
 
+/// Keeps each reactor's catalog of streams equal to the cluster metadata.
+void follow_streams(shared_state& node) {
+  node.records.watch(
+    std::string{shard::streams_record},
+    [&node](const std::string& key, const shard::shared_record* now) {
+      if (key != shard::streams_record)
+        return;
+      std::shared_ptr<const stream_catalog> catalog;
+      if (now != nullptr)
+        catalog = std::make_shared<const stream_catalog>(
+          shard::decode_stream_list(now->value));
+      for (const auto& one : node.reactors)
+        one->post([on = one.get(), catalog] { on->set_streams(catalog); });
+    });
+}
+
 } // namespace
 
 node::node(node_options options, log_sink log) : started_(options.world.now()) {
@@ -90,7 +108,7 @@ node::node(node_options options, log_sink log) : started_(options.world.now()) {
     x.sockets_per_turn = dials.sockets_per_turn;
     x.bytes_per_turn = dials.bytes_per_turn;
     x.start = started_;
-    shared_->reactors.push_back(std::make_unique<reactor>(*shared_, x));
+    shared_->reactors.push_back(make_reactor(*shared_, x));
   }
   for (auto& x : shared_->reactors)
     x->outboxes().connect_reactors();
@@ -134,7 +152,10 @@ void node::end_without_threads() {
 
 void node::start(const std::function<void()>& before_listeners) {
   shared_->devices->logins = make_device_authenticator(*shared_);
-  shared_->devices->catalog.follow(*shared_);
+  shared_->devices->catalog.follow(*shared_, [this] {
+    for (const auto& x : shared_->reactors)
+      x->post([on = x.get()] { on->check_clients(); });
+  });
   follow_shared_revocations(*shared_);
   follow_streams(*shared_);
   shared_->splitting->follow();
@@ -152,7 +173,7 @@ void node::start(const std::function<void()>& before_listeners) {
       x->start();
     } else {
       x->adopt_this_thread();
-      x->start_housekeeping();
+      x->housekeeping().start();
     }
   }
   if (storage_) {

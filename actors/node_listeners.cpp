@@ -237,12 +237,12 @@ void node::on_bans_changed(std::function<void()> told) {
     [this,
      told = std::move(told)](const std::shared_ptr<const auth::ban_list>& now) {
       for (auto& x : shared_->reactors)
-        x->post([on = x.get(), now] { on->set_bans(now); });
+        x->post([on = x.get(), now] { on->checks().set_bans(now); });
       told();
     });
   const auto now = shared_->admission.bans();
   for (auto& x : shared_->reactors)
-    x->post([on = x.get(), now] { on->set_bans(now); });
+    x->post([on = x.get(), now] { on->checks().set_bans(now); });
 }
 
 bool node::stop_listener(std::string_view id) {

@@ -203,6 +203,7 @@ void broker::start(operator_interfaces& operators) {
   // Not before: a node that was made has to be started to end.
   node_.emplace(std::move(options),
                 [this](const actors::log_line& line) { log_.write(line); });
+  reaper_ = std::make_shared<actors::idle_reaper>(node_->shared());
   // If the start fails, the links must stop before the node is destroyed: their
   // thread passes peer messages to its reactors.
   BOOST_SCOPE_EXIT_ALL(this) {
@@ -214,7 +215,7 @@ void broker::start(operator_interfaces& operators) {
       scheduler_->stop();
     device_tasks_.reset();
     clock_.reset();
-    node_->shared().reaper->stop();
+    reaper_->stop();
     if (group_watch_)
       group_watch_->stop();
     if (rules_)
@@ -257,7 +258,7 @@ void broker::start(operator_interfaces& operators) {
     membership_->wait_for_place();
     clock_ =
       std::make_shared<clock_recorder>(*node_, *membership_, log_, earlier_lag);
-    node_->shared().reaper->start();
+    reaper_->start();
     membership_->follow_site(node_->shared());
     if (const auto& file = settings_.auth_users.import_file; !file.empty())
       try {
@@ -495,7 +496,7 @@ void broker::stop() {
     scheduler_->stop();
     device_tasks_->stop();
     clock_->stop();
-    node_->shared().reaper->stop();
+    reaper_->stop();
     group_watch_->stop();
     rules_->stop();
     operators_->join();

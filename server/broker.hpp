@@ -29,6 +29,10 @@
 #include <thread>
 #include <vector>
 
+namespace troupe::actors {
+class idle_reaper;
+} // namespace troupe::actors
+
 namespace troupe::rules::sinks {
 class rule_service;
 } // namespace troupe::rules::sinks
@@ -169,8 +173,9 @@ private:
   start_wait start_wait_;
   access access_;
   bans bans_;
-  std::optional<membership> membership_;       ///< outlives the node
-  std::optional<shared_access> shared_access_; ///< likewise
+  std::optional<membership> membership_;        ///< outlives the node
+  std::optional<shared_access> shared_access_;  ///< likewise
+  std::shared_ptr<actors::idle_reaper> reaper_; ///< likewise
   std::optional<actors::node> node_;
   std::shared_ptr<clock_recorder> clock_;
   std::shared_ptr<rules::sinks::rule_service> rules_;

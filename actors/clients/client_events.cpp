@@ -29,15 +29,15 @@ void report_presence(const client_view& client, std::uint64_t epoch,
   auto& node = client.on.shared();
   const bool is_first_report = online || (epoch == 0 && node.clustered());
   node.devices->presence.report(
-    client.on, {.name = std::string{client.client_id},
-                .online = online,
-                .order = node.clustered() ? epoch : 0,
-                .login_version = client.account.device_login,
-                .connection = shard::connection_number(client.self),
-                .at_ms = at_ms,
-                .detail = online ? client.peer.address() : std::string{reason},
-                .certificate = is_first_report ? reportable_certificate(client)
-                                               : std::nullopt});
+    node, {.name = std::string{client.client_id},
+           .online = online,
+           .order = node.clustered() ? epoch : 0,
+           .login_version = client.account.device_login,
+           .connection = shard::connection_number(client.self),
+           .at_ms = at_ms,
+           .detail = online ? client.peer.address() : std::string{reason},
+           .certificate =
+             is_first_report ? reportable_certificate(client) : std::nullopt});
 }
 
 shard::presence_command presence_of(const connection& client, bool is_online) {
@@ -79,7 +79,7 @@ void add_start(const connection& client, bool session_present,
 }
 
 /// The shard drops the event unless the name is a registered device's.
-void note_refusal(shared_state& node, const auth::identity& who,
+void note_refusal(client_shared& node, const auth::identity& who,
                   std::string_view reason, std::string_view explanation) {
   if (!node.has_devices.load(std::memory_order_relaxed))
     return;

@@ -78,7 +78,7 @@ void authorized(const client_view& view, const auth::request& what,
                 auth::decision answer, std::string_view by,
                 std::string_view earlier_by = {});
 /// Whether `authorized` has an observer, which needs cached answers too.
-inline bool is_authorization_observed(const reactor& on) noexcept {
+inline bool is_authorization_observed(const client_reactor& on) noexcept {
   return on.has_any(by_traces | observer(rule_event::authorization));
 }
 void publish_refused(const client_link& client,

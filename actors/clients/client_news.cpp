@@ -21,8 +21,8 @@ std::string_view number_of(protocol_version version) {
                                                    : "3.1";
 }
 
-void write_line(reactor& on, const client_info& who, std::string_view cause,
-                std::string_view text) {
+void write_line(client_reactor& on, const client_info& who,
+                std::string_view cause, std::string_view text) {
   on.log({.level = log_level::info,
           .cause = cause,
           .text = text,
@@ -34,7 +34,7 @@ void write_line(reactor& on, const client_info& who, std::string_view cause,
 
 /// The topic of `event` if anybody is to have the message, else nothing. A
 /// Client Identifier may be too long for a topic.
-std::string wanted_topic(reactor& on, std::string_view node,
+std::string wanted_topic(client_reactor& on, std::string_view node,
                          std::string_view client_id, std::string_view event) {
   auto made = "$SYS/brokers/" + std::string{node} + "/clients/";
   const auto start = static_cast<std::ptrdiff_t>(made.size());
@@ -63,7 +63,8 @@ std::string wanted_topic(reactor& on, std::string_view node,
 }
 
 /// What both messages have: a JSON object without its end.
-std::string facts_of(reactor& on, const connection& who, const client_info& x) {
+std::string facts_of(client_reactor& on, const connection& who,
+                     const client_info& x) {
   using protocol::json_string;
   const auto now = on.shared().options.world.wall_ms();
   return "{\"clientid\":" + json_string(x.client_id)
@@ -88,11 +89,11 @@ void client_news::set(const client_news_options& to) noexcept {
   qos_ = to.qos;
 }
 
-bool client_news::is_stored(const reactor& on) const noexcept {
+bool client_news::is_stored(const client_reactor& on) const noexcept {
   return qos_.load() != protocol::qos::at_most_once || on.mqtt().offline_qos0;
 }
 
-bool client_news::is_stored_now(reactor& on) const noexcept {
+bool client_news::is_stored_now(client_reactor& on) const noexcept {
   return is_stored(on)
          && !on.shared().disk_full.load(std::memory_order_relaxed);
 }
@@ -105,7 +106,7 @@ void client_news::note_lease(protocol::time_point asked) noexcept {
     current_until_.store(asked + span, std::memory_order_relaxed);
 }
 
-void client_news::add(reactor& on, std::string_view topic,
+void client_news::add(client_reactor& on, std::string_view topic,
                       std::string_view payload,
                       shard::presence_command& report) const {
   protocol::message_options made;
@@ -117,7 +118,7 @@ void client_news::add(reactor& on, std::string_view topic,
   report.events.emplace_back().message = protocol::message::make(made);
 }
 
-void client_news::connected(reactor& on, const connection& who,
+void client_news::connected(client_reactor& on, const connection& who,
                             bool session_present,
                             shard::presence_command& report) {
   const auto lines = log_.load(std::memory_order_relaxed);
@@ -146,7 +147,7 @@ void client_news::connected(reactor& on, const connection& who,
         report);
 }
 
-void client_news::disconnected(reactor& on, const connection& who,
+void client_news::disconnected(client_reactor& on, const connection& who,
                                const ending& why,
                                shard::presence_command& report) {
   const auto lines = log_.load(std::memory_order_relaxed);
@@ -176,7 +177,7 @@ void client_news::disconnected(reactor& on, const connection& who,
         report);
 }
 
-std::string client_news::disconnected_topic(reactor& on,
+std::string client_news::disconnected_topic(client_reactor& on,
                                             std::string_view client_id) const {
   return disconnected_.load(std::memory_order_relaxed)
            ? wanted_topic(on, on.shared().options.name, client_id,
@@ -184,7 +185,8 @@ std::string client_news::disconnected_topic(reactor& on,
            : std::string{};
 }
 
-bool client_news::may_keep_end(reactor& on, std::string_view client_id) const {
+bool client_news::may_keep_end(client_reactor& on,
+                               std::string_view client_id) const {
   if (on.shared().clustered())
     return disconnected_.load(std::memory_order_relaxed);
   const auto topic = is_stored(on) ? disconnected_topic(on, client_id) : "";
@@ -194,7 +196,7 @@ bool client_news::may_keep_end(reactor& on, std::string_view client_id) const {
   return found.durable || !found.durable_groups.empty();
 }
 
-void client_news::lost(reactor& on, std::string_view node,
+void client_news::lost(client_reactor& on, std::string_view node,
                        shard::presence_command& report) {
   using protocol::json_string;
   if (!disconnected_.load(std::memory_order_relaxed))

@@ -17,7 +17,7 @@ struct presence_command;
 namespace troupe::actors {
 
 class connection;
-class reactor;
+class client_reactor;
 
 /// Clients that the log tells of.
 enum class client_lines : std::uint8_t {
@@ -43,23 +43,24 @@ public:
   void set(const client_news_options& to) noexcept;
   /// `who` is about to get its CONNACK. On its reactor. This and the next two
   /// methods add their message to `report`.
-  void connected(reactor& on, const connection& who, bool session_present,
-                 shard::presence_command& report);
+  void connected(client_reactor& on, const connection& who,
+                 bool session_present, shard::presence_command& report);
   /// The connection of `who` ends; its session and socket are still there. On
   /// its reactor.
-  void disconnected(reactor& on, const connection& who, const ending& why,
-                    shard::presence_command& report);
+  void disconnected(client_reactor& on, const connection& who,
+                    const ending& why, shard::presence_command& report);
   /// Speaks for a connection that `node` has lost.
-  void lost(reactor& on, std::string_view node,
+  void lost(client_reactor& on, std::string_view node,
             shard::presence_command& report);
   /// The topic on which `disconnected` publishes; empty if it does not.
-  std::string disconnected_topic(reactor& on, std::string_view client_id) const;
+  std::string disconnected_topic(client_reactor& on,
+                                 std::string_view client_id) const;
   /// Whether a subscriber could get `disconnected` after a crash of this node.
-  bool may_keep_end(reactor& on, std::string_view client_id) const;
+  bool may_keep_end(client_reactor& on, std::string_view client_id) const;
   /// Whether durable subscribers get the events that they have missed.
-  bool is_stored(const reactor& on) const noexcept;
+  bool is_stored(const client_reactor& on) const noexcept;
   /// Like `is_stored`, but false while the disk is full.
-  bool is_stored_now(reactor& on) const noexcept;
+  bool is_stored_now(client_reactor& on) const noexcept;
 
   /// A majority has answered what this node asked at that time. For one thread.
   void note_lease(protocol::time_point asked) noexcept;
@@ -70,7 +71,7 @@ public:
   }
 
 private:
-  void add(reactor& on, std::string_view topic, std::string_view payload,
+  void add(client_reactor& on, std::string_view topic, std::string_view payload,
            shard::presence_command& report) const;
 
   std::atomic<protocol::time_point> current_until_{protocol::time_point::max()};

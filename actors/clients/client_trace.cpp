@@ -1,6 +1,6 @@
 #include "actors/clients/client_trace.hpp"
 
-#include "actors/shards/reactor.hpp"
+#include "actors/routing/routing_reactor.hpp"
 
 #include <algorithm>
 
@@ -8,12 +8,12 @@ namespace troupe::actors {
 
 using protocol::packet_type;
 
-trace_mask traces_of_client(reactor& on, const auth::identity& who) {
+trace_mask traces_of_client(routing_reactor& on, const auth::identity& who) {
   return on.traces().of_client({who.client_id, who.user_name.value_or(""),
                                 who.peer->size() != 0 ? who.peer : nullptr});
 }
 
-trace_event client_trace_line(reactor& on, const auth::identity& who,
+trace_event client_trace_line(routing_reactor& on, const auth::identity& who,
                               std::string_view event) {
   auto line = on.trace_line(event);
   line.text("client", who.client_id)
@@ -23,7 +23,8 @@ trace_event client_trace_line(reactor& on, const auth::identity& who,
   return line;
 }
 
-void trace_connect(reactor& on, const auth::identity& who, const login& how) {
+void trace_connect(routing_reactor& on, const auth::identity& who,
+                   const login& how) {
   const auto to = traces_of_client(on, who);
   if (to == 0)
     return;
@@ -44,8 +45,8 @@ void trace_connect(reactor& on, const auth::identity& who, const login& how) {
   on.write_trace(to, std::move(line));
 }
 
-void trace_cause(reactor& on, const auth::identity& who, std::string_view event,
-                 std::string_view cause) {
+void trace_cause(routing_reactor& on, const auth::identity& who,
+                 std::string_view event, std::string_view cause) {
   const auto to = traces_of_client(on, who);
   if (to == 0)
     return;
@@ -54,7 +55,7 @@ void trace_cause(reactor& on, const auth::identity& who, std::string_view event,
   on.write_trace(to, std::move(line));
 }
 
-void trace_refused(reactor& on, const auth::identity& who,
+void trace_refused(routing_reactor& on, const auth::identity& who,
                    protocol::reason_code why, std::string_view cause) {
   const auto to = traces_of_client(on, who);
   if (to == 0)
@@ -64,7 +65,7 @@ void trace_refused(reactor& on, const auth::identity& who,
   on.write_trace(to, std::move(line));
 }
 
-void trace_connected(reactor& on, const auth::identity& who,
+void trace_connected(routing_reactor& on, const auth::identity& who,
                      bool session_present) {
   const auto to = traces_of_client(on, who);
   if (to == 0)
@@ -74,8 +75,8 @@ void trace_connected(reactor& on, const auth::identity& who,
   on.write_trace(to, std::move(line));
 }
 
-void trace_in(reactor& on, const auth::identity& who, const protocol::frame& in,
-              protocol::protocol_version version) {
+void trace_in(routing_reactor& on, const auth::identity& who,
+              const protocol::frame& in, protocol::protocol_version version) {
   const auto to = traces_of_client(on, who);
   if (to == 0)
     return;
@@ -102,7 +103,7 @@ void trace_in(reactor& on, const auth::identity& who, const protocol::frame& in,
   on.write_trace(to, std::move(line));
 }
 
-void trace_out(reactor& on, const auth::identity& who, packet_type type,
+void trace_out(routing_reactor& on, const auth::identity& who, packet_type type,
                std::uint16_t packet_identifier,
                std::span<const protocol::reason_code> reasons) {
   const auto to = traces_of_client(on, who);
@@ -124,7 +125,7 @@ void trace_out(reactor& on, const auth::identity& who, packet_type type,
   on.write_trace(to, std::move(line));
 }
 
-void trace_decision(reactor& on, const auth::identity& who,
+void trace_decision(routing_reactor& on, const auth::identity& who,
                     const auth::request& what, auth::decision answer,
                     std::string_view by) {
   const auto to = traces_of_client(on, who) | on.traces().of_topic(what.topic);

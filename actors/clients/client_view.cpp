@@ -1,6 +1,6 @@
 #include "actors/clients/client_view.hpp"
 
-#include "actors/shards/reactor.hpp"
+#include "actors/clients/client_reactor.hpp"
 
 namespace troupe::actors {
 
@@ -9,7 +9,7 @@ void client_view::log(log_level level, std::string_view cause,
   log_client(on, identity(), level, cause, text, topic);
 }
 
-void log_client(reactor& on, const auth::identity& who, log_level level,
+void log_client(client_reactor& on, const auth::identity& who, log_level level,
                 std::string_view cause, std::string_view text,
                 std::string_view topic, const log_verdict& verdict) {
   const auto peer =

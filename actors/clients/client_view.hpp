@@ -10,7 +10,7 @@ namespace troupe::actors {
 
 /// A client as it is now, during its login or later. Borrowed for one call.
 struct client_view {
-  reactor& on;
+  client_reactor& on;
   const listener_state& listener;
   const client_account& account;
   const client_stream& stream;
@@ -46,7 +46,7 @@ struct client_view {
 };
 
 /// Writes a log line that names the client.
-void log_client(reactor& on, const auth::identity& who, log_level level,
+void log_client(client_reactor& on, const auth::identity& who, log_level level,
                 std::string_view cause, std::string_view text,
                 std::string_view topic = {}, const log_verdict& verdict = {});
 

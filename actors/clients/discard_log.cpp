@@ -1,8 +1,8 @@
 #include "actors/clients/discard_log.hpp"
 
+#include "actors/devices/device_shared.hpp"
 #include "actors/devices/presence_log.hpp"
 #include "actors/observation/metrics.hpp"
-#include "actors/shards/shared_state.hpp"
 #include "devices/topics.hpp"
 
 #include <utility>
@@ -58,7 +58,7 @@ void discard_log::add(std::string_view client_id, std::string_view topic,
     unnamed_count_ += count;
 }
 
-void discard_log::report(shared_state& node) {
+void discard_log::report(device_shared& node) {
   std::unique_lock lock(mutex_);
   const auto losses = std::exchange(losses_, {});
   const auto unnamed_count = std::exchange(unnamed_count_, 0);

@@ -13,7 +13,7 @@
 
 namespace troupe::actors {
 
-struct shared_state;
+struct device_shared;
 
 /// Sums up each client's losses, which come from many shards and filters, so
 /// that the log can name every client without a rate limit. Thread-safe.
@@ -28,7 +28,7 @@ public:
            protocol::drop_reason why, std::size_t count);
   /// Writes one line for each subscriber and reason, and adds it to the
   /// timeline of a device. Call it once a second, and not on a reactor.
-  void report(shared_state& node);
+  void report(device_shared& node);
 
 private:
   /// The Client Identifier, or else the filter of a group; and the reason.

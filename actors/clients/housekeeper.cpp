@@ -7,7 +7,7 @@
 #include "actors/clients/login/shard_probes.hpp"
 #include "actors/clients/session/session.hpp"
 #include "actors/observation/reactor_load.hpp"
-#include "actors/shards/node_storage.hpp"
+#include "actors/quotas/disk_status.hpp"
 
 namespace troupe::actors {
 
@@ -15,7 +15,7 @@ namespace {
 
 /// A client that has waited for its slot may have gone elsewhere, like one
 /// whose claim has come back as late. So it takes the same checks.
-void claim_after_wait(reactor& on, client_ref who) {
+void claim_after_wait(client_reactor& on, client_ref who) {
   on.post([&on, who] {
     if (auto* x = on.clients().connection_of(who))
       x->guarded([x] { x->handle(claim_late{}); });
@@ -24,7 +24,7 @@ void claim_after_wait(reactor& on, client_ref who) {
 
 } // namespace
 
-housekeeper::housekeeper(reactor& on)
+housekeeper::housekeeper(client_reactor& on)
   : on_(on),
     connects_(std::make_unique<connect_queue>(
       on.dials().shards, [&on](client_ref who) { claim_after_wait(on, who); })),
@@ -73,8 +73,7 @@ void housekeeper::measure_load() {
   load_->sample(totals);
   numbers.busy_permille.store(load_->busy_permille());
   // A shard applies nothing while it waits for an entry's rows.
-  if (const auto* disk = on_.shared().storage;
-      disk != nullptr && on_.index() == 0)
+  if (const auto* disk = on_.shared().disk; disk != nullptr && on_.index() == 0)
     totals.busy_ns += disk->reading_ns(0);
   load_with_reads_->sample(totals);
   numbers.shard_permille.store(load_with_reads_->busy_permille());

@@ -11,7 +11,7 @@ namespace troupe::actors {
 
 using shard::client_ref;
 class connect_queue;
-class reactor;
+class client_reactor;
 class reactor_load;
 class shard_probes;
 class stalled_requests;
@@ -21,7 +21,7 @@ class stalled_requests;
 /// reactor's thread.
 class housekeeper final : private net::timing_wheel::timer {
 public:
-  explicit housekeeper(reactor& on);
+  explicit housekeeper(client_reactor& on);
   ~housekeeper() override;
 
   void start();
@@ -38,7 +38,7 @@ private:
   void close_stalled();
   void measure_load();
 
-  reactor& on_;
+  client_reactor& on_;
   std::vector<client_ref> to_checkpoint_;
   std::vector<client_ref> to_resend_;
   std::vector<client_ref> to_release_;

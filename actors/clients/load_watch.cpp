@@ -1,13 +1,13 @@
 #include "actors/clients/load_watch.hpp"
 
+#include "actors/clients/client_reactor.hpp"
 #include "actors/clients/queue_relief.hpp"
-#include "actors/shards/reactor.hpp"
 
 #include <algorithm>
 
 namespace troupe::actors {
 
-overload_rules::figures waiting_on(const shared_state& node,
+overload_rules::figures waiting_on(const client_shared& node,
                                    const overload_options& how) noexcept {
   const auto sum_of = [&](std::atomic<std::int64_t> metrics::* gauge) {
     std::int64_t sum = 0;

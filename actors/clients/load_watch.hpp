@@ -7,18 +7,20 @@
 
 namespace troupe::actors {
 
-class reactor;
-struct shared_state;
+class client_reactor;
+struct client_shared;
 
 /// What waits on all reactors. Any thread.
-overload_rules::figures waiting_on(const shared_state& node,
+overload_rules::figures waiting_on(const client_shared& node,
                                    const overload_options& how) noexcept;
 
 /// Looks every millisecond at what waits on all reactors. For the thread of its
 /// own.
 class load_watch {
 public:
-  load_watch(reactor& of, const overload_options& how) : of_(of), rules_(how) {}
+  load_watch(client_reactor& of, const overload_options& how)
+    : of_(of),
+      rules_(how) {}
 
   const overload_rules::verdict& verdict() const noexcept {
     return rules_.last();
@@ -37,7 +39,7 @@ private:
   bool look_now(std::chrono::steady_clock::time_point now);
   void report(const overload_rules::figures& all, overload_level before) const;
 
-  reactor& of_;
+  client_reactor& of_;
   overload_rules rules_;
   std::chrono::steady_clock::time_point look_at_;
 };

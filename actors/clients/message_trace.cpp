@@ -7,7 +7,7 @@ namespace troupe::actors {
 
 namespace {
 
-trace_event message_line(const reactor& on, const auth::identity& who,
+trace_event message_line(const client_reactor& on, const auth::identity& who,
                          std::string_view event,
                          const protocol::message& what) {
   auto line = on.trace_line(event, what);

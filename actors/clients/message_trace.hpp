@@ -2,7 +2,7 @@
 // The lines of traces about the messages from and to a client. Call these
 // functions only while the reactor is tracing.
 
-#include "actors/shards/reactor.hpp"
+#include "actors/clients/client_reactor.hpp"
 #include "protocol/codec.hpp"
 
 #include <optional>

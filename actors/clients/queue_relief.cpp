@@ -1,10 +1,10 @@
 #include "actors/clients/queue_relief.hpp"
 
+#include "actors/clients/client_reactor.hpp"
 #include "actors/clients/connection/connection.hpp"
 #include "actors/clients/load_watch.hpp"
 #include "actors/clients/session/session.hpp"
 #include "actors/observation/largest_queues.hpp"
-#include "actors/shards/reactor.hpp"
 
 #include <atomic>
 #include <cassert>
@@ -19,7 +19,7 @@ namespace {
 /// One task visits this many connections, or releases about this many copies.
 constexpr std::size_t relief_step = 8'192;
 
-void end_for_memory(reactor& on, const session& holder) {
+void end_for_memory(client_reactor& on, const session& holder) {
   static constexpr kick queues_full{
     .reason = protocol::reason_code::quota_exceeded,
     .cause = "the node's queues are full (overload.node_bytes), and this "
@@ -45,12 +45,12 @@ void end_for_memory(reactor& on, const session& holder) {
 /// one task at a time uses the round.
 class relief_round : public std::enable_shared_from_this<relief_round> {
 public:
-  explicit relief_round(shared_state& node)
+  explicit relief_round(client_shared& node)
     : node_(node),
       surveys_(node.reactors.size()),
       surveying_(node.reactors.size()) {}
 
-  void survey(reactor& on, std::size_t first_slot) {
+  void survey(client_reactor& on, std::size_t first_slot) {
     on.post([self = shared_from_this(), &on, first_slot] {
       const bool has_more = on.clients().for_each_connection(
         first_slot, relief_step, [&](const connection& client) {
@@ -83,7 +83,7 @@ private:
     on.post([self = shared_from_this(), &on] { self->end_next(on); });
   }
 
-  void end_next(reactor& on) {
+  void end_next(client_reactor& on) {
     assert(node_.relieves_queues.load());
     const auto& limits = on.overload_limits();
     for (std::size_t copies = 0;
@@ -106,7 +106,7 @@ private:
     go_on();
   }
 
-  shared_state& node_;
+  client_shared& node_;
   std::vector<largest_queues> surveys_; ///< by reactor
   std::atomic<std::size_t> surveying_;  ///< reactors
   std::vector<largest_queues::holder> holders_;
@@ -116,7 +116,7 @@ private:
 
 } // namespace
 
-void relieve_queues(shared_state& node) {
+void relieve_queues(client_shared& node) {
   if (node.stopping.load() || node.relieves_queues.exchange(true))
     return;
   const auto round = std::make_shared<relief_round>(node);

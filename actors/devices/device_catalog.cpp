@@ -1,9 +1,10 @@
 #include "actors/devices/device_catalog.hpp"
 
 #include "actors/devices/device_hub.hpp"
+#include "actors/devices/device_shared.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/routing/metadata/record_table.hpp"
-#include "actors/shards/reactor.hpp"
+#include "actors/routing/routing_reactor.hpp"
 #include "auth/acl_json.hpp"
 
 namespace troupe::actors {
@@ -39,7 +40,7 @@ if_group_visible(const devices::device_group* group, std::string_view tenant) {
 /// Writes the records unless their keys are taken. The caller finds the result
 /// in the catalog.
 base::result<void>
-create_group_records(shared_state& node,
+create_group_records(device_shared& node,
                      const devices::group_tree::table& groups) {
   const auto existing = node.devices->catalog.read_groups(
     [](const devices::group_tree& tree) { return tree.all().size(); });
@@ -63,16 +64,17 @@ create_group_records(shared_state& node,
 
 } // namespace
 
-void device_catalog::follow(shared_state& node) {
+void device_catalog::follow(device_shared& node,
+                            std::function<void()> acl_changed) {
   node.records.watch(
     std::string{devices::kind_records},
-    [this, &node](const std::string& key, const shard::shared_record* now) {
+    [this, &node, tell = std::move(acl_changed)](
+      const std::string& key, const shard::shared_record* now) {
       const bool has_other_acl =
         kind_changed(key.substr(devices::kind_records.size()), now);
       node.has_devices.store(has_kinds());
       if (has_other_acl)
-        for (const auto& one : node.reactors)
-          one->post([on = one.get()] { on->check_clients(); });
+        tell();
     });
   node.records.watch(
     std::string{devices::group_records},
@@ -195,7 +197,7 @@ device_catalog::resolve_group(std::string_view id_or_path,
 }
 
 std::vector<base::result<devices::device_group>>
-ensure_group_paths(shared_state& node, const std::vector<std::string>& paths,
+ensure_group_paths(device_shared& node, const std::vector<std::string>& paths,
                    const std::string& tenant) {
   // A round creates one level. Two new groups that draw the same ID need a
   // further round.

@@ -23,7 +23,7 @@ struct shared_record;
 
 namespace troupe::actors {
 
-struct shared_state;
+struct device_shared;
 
 /// A kind with its parsed ACL rules.
 struct compiled_kind {
@@ -36,8 +36,9 @@ struct compiled_kind {
 class device_catalog {
 public:
   /// Called once, before the node starts. From then on, it keeps
-  /// `shared_state::has_devices` true while there is a kind.
-  void follow(shared_state& node);
+  /// `device_shared::has_devices` true while there is a kind.
+  /// @param acl_changed  is called on a reactor when a kind's ACL has changed.
+  void follow(device_shared& node, std::function<void()> acl_changed);
 
   std::optional<devices::device_kind> find_kind(std::string_view name) const;
   /// Copies nothing, so it suits logins. Null if there is no such kind.
@@ -91,7 +92,7 @@ using devices::check_group_path;
 /// belongs to `tenant`. It writes many records at once, and blocks.
 /// @returns one result for each path.
 std::vector<base::result<devices::device_group>>
-ensure_group_paths(shared_state& node, const std::vector<std::string>& paths,
+ensure_group_paths(device_shared& node, const std::vector<std::string>& paths,
                    const std::string& tenant);
 
 } // namespace troupe::actors

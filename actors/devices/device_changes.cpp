@@ -1,9 +1,10 @@
 // How `device_store` proposes changes.
 
+#include "actors/devices/device_shared.hpp"
 #include "actors/devices/device_store.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
-#include "actors/shards/reactor.hpp"
-#include "actors/shards/reactor_calls.hpp"
+#include "actors/routing/routing_reactor.hpp"
+#include "actors/routing/shard_requests.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -58,7 +59,7 @@ std::size_t items_of_change(const devices::change& change) {
 /// have applied a client's message meanwhile. Idle shards need no pause.
 class bulk_pause {
 public:
-  explicit bulk_pause(const shared_state& node) : node_(node) {}
+  explicit bulk_pause(const device_shared& node) : node_(node) {}
 
   void add(std::uint16_t shard, std::size_t items) {
     items_ += items;
@@ -81,7 +82,7 @@ private:
     return sum;
   }
 
-  const shared_state& node_;
+  const device_shared& node_;
   const std::chrono::steady_clock::time_point began_ =
     std::chrono::steady_clock::now();
   const std::uint64_t messages_ = messages();
@@ -90,7 +91,7 @@ private:
 };
 
 /// The shard's own reactor, so that the command needs no further hop.
-reactor& reactor_of_shard(shared_state& node, std::uint16_t shard) {
+routing_reactor& reactor_of_shard(device_shared& node, std::uint16_t shard) {
   return *node.reactors[shard % node.reactors.size()];
 }
 
@@ -110,7 +111,7 @@ bool adds_device_data(const devices::change& change) {
          || std::holds_alternative<devices::queue_executions>(change.what);
 }
 
-base::result<void> may_propose_change(const shared_state& node,
+base::result<void> may_propose_change(const device_shared& node,
                                       const devices::change& change) {
   if (node.disk_full.load() && adds_device_data(change))
     return base::error{base::error_kind::exhausted,
@@ -123,21 +124,21 @@ base::result<void> may_propose_change(const shared_state& node,
   return {};
 }
 
-shard_request request_for_change(shared_state& node, shard_change&& change) {
+shard_request request_for_change(device_shared& node, shard_change&& change) {
   const auto what =
     std::make_shared<const devices::change>(std::move(change.second));
   return {reactor_of_shard(node, change.first).index(),
-          [what, number = change.first](reactor& on, client_ref who) {
+          [what, number = change.first](routing_reactor& on, client_ref who) {
             on.outboxes().to_shard(number, shard::device_command{what, who});
           },
-          [](reactor&, client_ref, client_event& event) {
+          [](routing_reactor&, client_ref, client_event& event) {
             return !std::holds_alternative<device_reply_ptr>(event);
           }};
 }
 
 } // namespace
 
-void propose_device_change(shared_state& node, std::uint16_t shard,
+void propose_device_change(device_shared& node, std::uint16_t shard,
                            devices::change what) {
   auto& on = reactor_of_shard(node, shard);
   on.post([&on, shard, shards = node.shard_count(),

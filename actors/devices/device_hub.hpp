@@ -43,7 +43,7 @@ public:
 
   /// Removes the devices that do not meet an SQL condition. The error is
   /// `invalid` if the condition cannot be evaluated. It blocks.
-  using filter = base::result<void> (*)(shared_state& node,
+  using filter = base::result<void> (*)(device_shared& node,
                                         const std::string& where,
                                         std::vector<devices::device>& rows);
   /// SQL belongs to a higher layer, which sets this after the node has started.

@@ -1,7 +1,7 @@
 #include "actors/devices/device_row_reader.hpp"
 
+#include "actors/devices/device_shared.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
-#include "actors/shards/shared_state.hpp"
 
 #include <algorithm>
 #include <deque>

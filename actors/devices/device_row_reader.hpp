@@ -12,6 +12,8 @@
 
 namespace troupe::actors {
 
+struct device_shared;
+
 /// Splits large reads into queries, and asks the shards in parallel. It blocks.
 class device_row_reader {
 public:
@@ -20,7 +22,7 @@ public:
   using row_visitor =
     std::function<void(const std::string& key, const std::string& value)>;
 
-  device_row_reader(shared_state& node, const query_options& options)
+  device_row_reader(device_shared& node, const query_options& options)
     : node_(node),
       queries_(node, options) {}
 
@@ -33,7 +35,7 @@ public:
                                const row_visitor& visit) const;
 
 private:
-  shared_state& node_;
+  device_shared& node_;
   shard_queries queries_;
 };
 

@@ -3,9 +3,9 @@
 #include "actors/devices/device_store.hpp"
 
 #include "actors/devices/device_row_reader.hpp"
+#include "actors/devices/device_shared.hpp"
 #include "actors/options/access_control.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
-#include "actors/shards/shared_state.hpp"
 #include "devices/row_keys.hpp"
 #include "shard/devices/device_codec.hpp"
 
@@ -101,7 +101,7 @@ std::string group_counts_prefix(std::string_view kind) {
 
 } // namespace
 
-void find_device(shared_state& node, std::string_view name,
+void find_device(device_shared& node, std::string_view name,
                  std::function<void(device_lookup)> done) {
   const auto number = shard::shard_of(name, node.shard_count());
   device_values_query query;

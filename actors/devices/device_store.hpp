@@ -16,16 +16,18 @@
 
 namespace troupe::actors {
 
+struct device_shared;
+
 // ---- without waiting, on any thread ---------------------------------------
 
 using device_lookup = base::result<std::optional<devices::device>>;
 /// Reads the current row, and waits for a leader as long as a login may take.
 /// `done` is called on the shard's reactor.
-void find_device(shared_state& node, std::string_view name,
+void find_device(device_shared& node, std::string_view name,
                  std::function<void(device_lookup)> done);
 /// Proposes a change whose reply nobody needs. Changes from one thread keep
 /// their order.
-void propose_device_change(shared_state& node, std::uint16_t shard,
+void propose_device_change(device_shared& node, std::uint16_t shard,
                            devices::change what);
 
 // ---- blocking --------------------------------------------------------------
@@ -53,7 +55,7 @@ using counts_by_name = std::map<std::string, devices::device_counts>;
 /// applied.
 class device_store {
 public:
-  explicit device_store(shared_state& node, const query_options& options = {})
+  explicit device_store(device_shared& node, const query_options& options = {})
     : node_(node),
       options_(options) {}
 
@@ -132,7 +134,7 @@ public:
   base::result<void> mirror_old_subscriptions() const;
 
 private:
-  shared_state& node_;
+  device_shared& node_;
   query_options options_;
 };
 

@@ -1,11 +1,11 @@
 #include "actors/devices/file_store.hpp"
 
+#include "actors/devices/device_shared.hpp"
 #include "actors/devices/device_store.hpp"
 #include "actors/devices/job_driver.hpp"
 #include "actors/devices/scoped_records.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/routing/metadata/record_table.hpp"
-#include "actors/shards/shared_state.hpp"
 #include "devices/job_offer.hpp"
 #include "devices/scoped_name.hpp"
 
@@ -23,7 +23,7 @@ constexpr std::uint32_t erased_parts_max = 128;
 
 using named_file_record = std::pair<std::string, devices::file_record>;
 
-std::vector<named_file_record> all_file_records(const shared_state& node) {
+std::vector<named_file_record> all_file_records(const device_shared& node) {
   const auto stored = node.records.all(devices::file_records);
   std::vector<named_file_record> records;
   records.reserve(stored.size());
@@ -40,7 +40,7 @@ bool tenant_sees_file(std::string_view tenant,
 }
 
 /// Erases the last `count` of the parts, and then notes that in the record.
-base::result<void> erase_last_parts(shared_state& node, std::string_view name,
+base::result<void> erase_last_parts(device_shared& node, std::string_view name,
                                     const devices::unused_file_parts& parts,
                                     std::uint32_t count) {
   std::vector<shard_change> changes;
@@ -65,7 +65,7 @@ base::result<void> erase_last_parts(shared_state& node, std::string_view name,
 
 } // namespace
 
-std::vector<devices::firmware_file> files_named(const shared_state& node,
+std::vector<devices::firmware_file> files_named(const device_shared& node,
                                                 std::string_view name) {
   std::vector<devices::firmware_file> files;
   for (const auto& row :
@@ -75,13 +75,13 @@ std::vector<devices::firmware_file> files_named(const shared_state& node,
   return files;
 }
 
-base::result<devices::firmware_file> find_file(const shared_state& node,
+base::result<devices::firmware_file> find_file(const device_shared& node,
                                                std::string_view name,
                                                std::string_view tenant) {
   return choose_named(files_named(node, name), tenant, "file", name);
 }
 
-std::string file_record_name(const shared_state& node, std::string_view name,
+std::string file_record_name(const device_shared& node, std::string_view name,
                              std::string_view owner) {
   // A tenant's file that an earlier release has stored stays in its record.
   if (const auto plain =
@@ -92,7 +92,7 @@ std::string file_record_name(const shared_state& node, std::string_view name,
   return devices::scoped_name(name, owner);
 }
 
-std::vector<devices::firmware_file> list_files(const shared_state& node,
+std::vector<devices::firmware_file> list_files(const device_shared& node,
                                                std::string_view tenant) {
   std::vector<devices::firmware_file> files;
   for (auto& [name, record] : all_file_records(node))
@@ -101,7 +101,7 @@ std::vector<devices::firmware_file> list_files(const shared_state& node,
   return files;
 }
 
-base::result<void> check_file_is_unused(const shared_state& node,
+base::result<void> check_file_is_unused(const device_shared& node,
                                         const devices::firmware_file& file) {
   if (references_of_open_jobs(node).file_ids.contains(file.link.id))
     return base::error{base::error_kind::conflict,
@@ -111,14 +111,14 @@ base::result<void> check_file_is_unused(const shared_state& node,
   return {};
 }
 
-std::uint16_t shard_of_file_part(shared_state& node, std::string_view id,
+std::uint16_t shard_of_file_part(device_shared& node, std::string_view id,
                                  std::uint32_t index) {
   const device_store store{node};
   return static_cast<std::uint16_t>((store.shard_of(id) + std::size_t{index})
                                     % store.shard_count());
 }
 
-base::result<bool> may_download(shared_state& node, std::string_view device,
+base::result<bool> may_download(device_shared& node, std::string_view device,
                                 const devices::file_link& file) {
   const device_store store{node};
   const auto found = store.find(device);
@@ -136,7 +136,7 @@ base::result<bool> may_download(shared_state& node, std::string_view device,
   });
 }
 
-base::result<std::string> read_file_part(shared_state& node,
+base::result<std::string> read_file_part(device_shared& node,
                                          const devices::firmware_file& file,
                                          std::uint32_t index) {
   const auto& id = file.link.id;
@@ -169,7 +169,7 @@ base::result<std::string> read_file_part(shared_state& node,
 }
 
 base::result<void> change_file_record(
-  shared_state& node, std::string_view name,
+  device_shared& node, std::string_view name,
   const std::function<base::result<void>(devices::file_record&)>& edit) {
   const text_table files{node.records, devices::file_records};
   for (;;) {
@@ -188,7 +188,7 @@ base::result<void> change_file_record(
   }
 }
 
-base::result<void> delete_file(shared_state& node, std::string_view name,
+base::result<void> delete_file(device_shared& node, std::string_view name,
                                std::string_view tenant) {
   const auto file = find_file(node, name, tenant);
   if (!file)
@@ -205,7 +205,7 @@ base::result<void> delete_file(shared_state& node, std::string_view name,
     });
 }
 
-base::result<void> delete_files_of(shared_state& node,
+base::result<void> delete_files_of(device_shared& node,
                                    std::string_view tenant) {
   const auto owns = [&](const std::optional<devices::firmware_file>& file) {
     return file && file->tenant == tenant;
@@ -224,7 +224,7 @@ base::result<void> delete_files_of(shared_state& node,
   return {};
 }
 
-base::result<void> erase_unused_file_parts(shared_state& node) {
+base::result<void> erase_unused_file_parts(device_shared& node) {
   const auto is_abandoned = [&](const devices::file_record& record) {
     return record.upload
            && node.options.world.wall_ms() - record.upload->written_at_ms

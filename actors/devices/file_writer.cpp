@@ -1,10 +1,10 @@
 #include "actors/devices/file_writer.hpp"
 
+#include "actors/devices/device_shared.hpp"
 #include "actors/devices/device_store.hpp"
 #include "actors/devices/file_store.hpp"
 #include "actors/devices/scoped_records.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
-#include "actors/shards/shared_state.hpp"
 #include "base/features/registry.hpp"
 #include "base/secrets.hpp"
 #include "protocol/safe_text.hpp"
@@ -39,7 +39,7 @@ base::error over_tenant_share(const std::string& tenant,
 
 } // namespace
 
-file_writer::file_writer(shared_state& node, file_upload request)
+file_writer::file_writer(device_shared& node, file_upload request)
   : node_(node),
     request_(std::move(request)),
     record_name_(file_record_name(node, request_.name, request_.tenant)),

@@ -12,7 +12,7 @@
 
 namespace troupe::actors {
 
-struct shared_state;
+struct device_shared;
 
 struct file_upload {
   std::string name{};
@@ -28,7 +28,7 @@ struct file_upload {
 /// keep the name.
 class file_writer {
 public:
-  file_writer(shared_state& node, file_upload request);
+  file_writer(device_shared& node, file_upload request);
 
   base::result<void> begin();
   /// Returns when the part is committed. Only the last part may be shorter than
@@ -48,7 +48,7 @@ private:
   void measure_others();
   base::result<void> report_progress();
 
-  shared_state& node_;
+  device_shared& node_;
   const file_upload request_;
   const std::string record_name_;
   devices::firmware_file file_; ///< as `file_record::upload` has it

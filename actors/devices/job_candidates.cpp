@@ -1,7 +1,7 @@
 #include "actors/devices/job_candidates.hpp"
 
 #include "actors/devices/device_hub.hpp"
-#include "actors/shards/shared_state.hpp"
+#include "actors/devices/device_shared.hpp"
 
 #include <utility>
 

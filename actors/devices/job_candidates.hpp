@@ -28,7 +28,7 @@ struct job_candidates {
 /// Serves one job, and borrows its arguments. It blocks.
 class candidate_reader {
 public:
-  candidate_reader(shared_state& node, const device_store& store)
+  candidate_reader(device_shared& node, const device_store& store)
     : node_(node),
       store_(store) {}
 
@@ -56,7 +56,7 @@ private:
                const devices::stage_selection& selection,
                std::size_t limit) const;
 
-  shared_state& node_;
+  device_shared& node_;
   const device_store& store_;
   devices::selection_cache selections_;
 };

@@ -1,6 +1,6 @@
 #include "actors/devices/job_commands.hpp"
 
-#include "actors/shards/shared_state.hpp"
+#include "actors/devices/device_shared.hpp"
 #include "base/parallel_loop.hpp"
 
 #include <iterator>
@@ -31,7 +31,7 @@ bool apply_job_commands(const device_store& store,
 } // namespace
 
 std::vector<job_command>
-apply_in_rounds(const shared_state& node, const device_store& store,
+apply_in_rounds(const device_shared& node, const device_store& store,
                 const devices::job& subject,
                 const std::function<std::vector<job_command>()>& read_round) {
   const auto key = devices::job_record_key(subject.id);

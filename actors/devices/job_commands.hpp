@@ -86,7 +86,7 @@ struct job_command {
 /// empty round, a failure or a change of the job.
 /// @returns the commands of all rounds in their order, without their changes.
 std::vector<job_command>
-apply_in_rounds(const shared_state& node, const device_store& store,
+apply_in_rounds(const device_shared& node, const device_store& store,
                 const devices::job& subject,
                 const std::function<std::vector<job_command>()>& read_round);
 

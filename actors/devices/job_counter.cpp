@@ -1,7 +1,7 @@
 #include "actors/devices/job_counter.hpp"
 
 #include "actors/devices/device_hub.hpp"
-#include "actors/shards/shared_state.hpp"
+#include "actors/devices/device_shared.hpp"
 #include "base/secrets.hpp"
 
 #include <algorithm>
@@ -39,7 +39,7 @@ base::result<std::uint64_t> count_indexed(const device_catalog& catalog,
 
 } // namespace
 
-base::result<std::uint64_t> count_target(shared_state& node,
+base::result<std::uint64_t> count_target(device_shared& node,
                                          const device_store& store,
                                          const devices::job& subject) {
   const auto& catalog = node.devices->catalog;
@@ -61,7 +61,7 @@ base::result<std::uint64_t> count_target(shared_state& node,
   return count;
 }
 
-job_counter::job_counter(shared_state& node, const device_store& store,
+job_counter::job_counter(device_shared& node, const device_store& store,
                          const devices::job& subject)
   : store_(store),
     stages_(subject,

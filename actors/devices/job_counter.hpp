@@ -12,7 +12,7 @@ namespace troupe::actors {
 
 /// Counts a target without a condition. It reads the counts of the registry and
 /// the listed devices, so it is quick for any number of devices. It blocks.
-base::result<std::uint64_t> count_target(shared_state& node,
+base::result<std::uint64_t> count_target(device_shared& node,
                                          const device_store& store,
                                          const devices::job& subject);
 
@@ -20,7 +20,7 @@ base::result<std::uint64_t> count_target(shared_state& node,
 /// It lists them in a new roster. Its positions are only in memory. It blocks.
 class job_counter {
 public:
-  job_counter(shared_state& node, const device_store& store,
+  job_counter(device_shared& node, const device_store& store,
               const devices::job& subject);
 
   /// Reads the next page of each shard. It may be repeated after an error.

@@ -2,9 +2,9 @@
 
 #include "actors/devices/approval_rules.hpp"
 #include "actors/devices/device_hub.hpp"
+#include "actors/devices/device_shared.hpp"
 #include "actors/devices/job_rollout.hpp"
 #include "actors/devices/job_store.hpp"
-#include "actors/shards/shared_state.hpp"
 #include "devices/catalog.hpp"
 #include "devices/job_approval.hpp"
 #include "devices/row_keys.hpp"
@@ -17,7 +17,7 @@ namespace {
 constexpr std::chrono::minutes orphan_search_interval{1};
 } // namespace
 
-job_driver::job_driver(shared_state& node)
+job_driver::job_driver(device_shared& node)
   : node_(node),
     shards_(node.shard_count()),
     watch_(node),

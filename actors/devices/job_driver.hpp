@@ -15,7 +15,7 @@ namespace troupe::actors {
 /// Belongs to one thread, which it blocks.
 class job_driver {
 public:
-  explicit job_driver(shared_state& node);
+  explicit job_driver(device_shared& node);
   ~job_driver();
   job_driver(const job_driver&) = delete;
   job_driver& operator=(const job_driver&) = delete;
@@ -38,7 +38,7 @@ private:
   /// Finds the plans that a late command has left behind after a deletion.
   void find_orphaned_plans();
 
-  shared_state& node_;
+  device_shared& node_;
   std::size_t shards_;                        ///< as of the last step
   std::map<std::string, known_job> jobs_;     ///< by the key of the record
   std::map<std::string, std::string> alarms_; ///< the raised ones' reasons
@@ -57,6 +57,6 @@ struct job_references {
   std::set<std::string, std::less<>> file_ids{};
 };
 /// Reads only the cluster metadata.
-job_references references_of_open_jobs(const shared_state& node);
+job_references references_of_open_jobs(const device_shared& node);
 
 } // namespace troupe::actors

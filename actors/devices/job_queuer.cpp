@@ -1,6 +1,6 @@
 #include "actors/devices/job_queuer.hpp"
 
-#include "actors/shards/shared_state.hpp"
+#include "actors/devices/device_shared.hpp"
 
 #include <algorithm>
 #include <limits>
@@ -8,7 +8,7 @@
 
 namespace troupe::actors {
 
-job_queuer::job_queuer(shared_state& node, const device_store& store)
+job_queuer::job_queuer(device_shared& node, const device_store& store)
   : node_(node),
     store_(store),
     reader_(node, store),

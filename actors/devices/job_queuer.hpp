@@ -14,7 +14,7 @@ namespace troupe::actors {
 /// any time. It blocks.
 class job_queuer {
 public:
-  job_queuer(shared_state& node, const device_store& store);
+  job_queuer(device_shared& node, const device_store& store);
 
   /// What the job's approval has kept from being queued.
   struct obstacles {
@@ -49,7 +49,7 @@ private:
   /// The number of executions that the rate allows now.
   std::size_t allowance(const devices::job& subject);
 
-  shared_state& node_;
+  device_shared& node_;
   const device_store& store_;
   candidate_reader reader_;
   base::token_bucket rate_;

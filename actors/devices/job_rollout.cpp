@@ -2,10 +2,10 @@
 
 #include "actors/devices/approval_rules.hpp"
 #include "actors/devices/device_hub.hpp"
+#include "actors/devices/device_shared.hpp"
 #include "actors/devices/job_store.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/routing/metadata/record_table.hpp"
-#include "actors/shards/shared_state.hpp"
 #include "devices/job_controller.hpp"
 #include "devices/job_proposal.hpp"
 #include "devices/row_keys.hpp"
@@ -41,7 +41,7 @@ std::optional<devices::job_survey> current_survey(const device_store& store,
 /// Sums the unapproved devices of the other jobs of the job's requesters. They
 /// get their exemptions in the order of their creation, so this starts the
 /// count of an earlier job that needs one, and returns nullopt until it ends.
-std::optional<std::uint64_t> count_other_jobs(shared_state& node,
+std::optional<std::uint64_t> count_other_jobs(device_shared& node,
                                               const device_store& store,
                                               const devices::job& subject,
                                               job_step& result) {
@@ -86,7 +86,7 @@ std::optional<std::uint64_t> count_other_jobs(shared_state& node,
 
 } // namespace
 
-job_rollout::job_rollout(shared_state& node)
+job_rollout::job_rollout(device_shared& node)
   : node_(node),
     store_(node, job_queries),
     queuer_(node, store_),

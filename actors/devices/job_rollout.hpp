@@ -19,7 +19,7 @@ namespace troupe::actors {
 /// blocks.
 class job_rollout {
 public:
-  explicit job_rollout(shared_state& node);
+  explicit job_rollout(device_shared& node);
   job_rollout(const job_rollout&) = delete;
   job_rollout& operator=(const job_rollout&) = delete;
 
@@ -66,7 +66,7 @@ private:
   void log(const devices::job& subject, bool is_warning,
            const std::string& text) const;
 
-  shared_state& node_;
+  device_shared& node_;
   device_store store_;
   job_queuer queuer_;
   std::optional<job_counter> counter_; ///< while it reads the devices

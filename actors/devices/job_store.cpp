@@ -1,13 +1,13 @@
 #include "actors/devices/job_store.hpp"
 
 #include "actors/devices/approval_rules.hpp"
+#include "actors/devices/device_shared.hpp"
 #include "actors/devices/device_store.hpp"
 #include "actors/devices/job_driver.hpp"
 #include "actors/devices/scoped_records.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/routing/metadata/record_table.hpp"
 #include "actors/routing/metadata/restore_drill.hpp"
-#include "actors/shards/shared_state.hpp"
 #include "devices/catalog.hpp"
 #include "devices/job_controller.hpp"
 
@@ -19,7 +19,7 @@ namespace troupe::actors {
 namespace {
 
 /// It includes the jobs that are being deleted.
-std::vector<devices::job> jobs_named(const shared_state& node,
+std::vector<devices::job> jobs_named(const device_shared& node,
                                      std::string_view name) {
   std::vector<devices::job> jobs;
   for (const auto& row :
@@ -35,7 +35,7 @@ base::error job_name_taken(const devices::job& added) {
 }
 
 /// Fails if a job other than `added` keeps its name.
-base::result<void> check_job_name(const shared_state& node,
+base::result<void> check_job_name(const device_shared& node,
                                   const devices::job& added) {
   for (const auto& other : jobs_named(node, added.name())) {
     if (other.id == added.id ? added.revision != 0
@@ -57,7 +57,7 @@ bool is_job_visible(const devices::job& subject, std::string_view tenant) {
   return !subject.is_deleted && (tenant.empty() || subject.tenant == tenant);
 }
 
-base::result<void> check_job_limits(const shared_state& node,
+base::result<void> check_job_limits(const device_shared& node,
                                     const devices::job& added) {
   auto bytes = devices::to_record(added).size();
   if (bytes > job_record_bytes_max)
@@ -88,7 +88,7 @@ base::result<void> check_job_limits(const shared_state& node,
 }
 
 /// `job_driver` repeats this for the shards that do not answer.
-void send_job_plan(shared_state& node, const devices::job& subject) {
+void send_job_plan(device_shared& node, const devices::job& subject) {
   const device_store store{node};
   std::vector<shard_change> changes;
   changes.reserve(store.shard_count());
@@ -100,7 +100,7 @@ void send_job_plan(shared_state& node, const devices::job& subject) {
 }
 
 /// Shards learn of a cancellation at once, and of a deletion only later.
-base::result<void> discard_job(shared_state& node,
+base::result<void> discard_job(device_shared& node,
                                const devices::job& discarded) {
   const auto now_ms = node.options.world.wall_ms();
   const job_edit cancel = [now_ms](devices::job& subject) {
@@ -124,7 +124,7 @@ base::result<void> discard_job(shared_state& node,
 
 } // namespace
 
-base::result<devices::job> find_job(const shared_state& node,
+base::result<devices::job> find_job(const device_shared& node,
                                     std::string_view id,
                                     std::string_view tenant) {
   auto found = jobs_named(node, id);
@@ -132,7 +132,7 @@ base::result<devices::job> find_job(const shared_state& node,
   return choose_named(std::move(found), tenant, "job", id);
 }
 
-std::vector<devices::job> list_jobs(const shared_state& node,
+std::vector<devices::job> list_jobs(const device_shared& node,
                                     std::string_view tenant) {
   std::vector<devices::job> jobs;
   for (const auto& entry : node.records.all(devices::job_records))
@@ -148,7 +148,7 @@ std::vector<devices::job> list_jobs(const shared_state& node,
   return jobs;
 }
 
-base::result<devices::job> create_job(shared_state& node,
+base::result<devices::job> create_job(device_shared& node,
                                       devices::job subject) {
   if (approval_limit(node.records, subject.tenant))
     subject.approval.status = devices::approval_status::counting;
@@ -176,7 +176,7 @@ base::result<devices::job> create_job(shared_state& node,
   return discarded ? available.error() : discarded.error();
 }
 
-base::result<devices::job> change_job(shared_state& node, std::string_view id,
+base::result<devices::job> change_job(device_shared& node, std::string_view id,
                                       std::string_view tenant,
                                       const job_edit& edit) {
   for (;;) {
@@ -198,7 +198,7 @@ base::result<devices::job> change_job(shared_state& node, std::string_view id,
   }
 }
 
-base::result<bool> replace_job(shared_state& node, devices::job& subject) {
+base::result<bool> replace_job(device_shared& node, devices::job& subject) {
   if (subject.state == devices::job_state::running
       && is_restore_drill(node.records))
     return base::error{base::error_kind::conflict, restore_drill_reason};
@@ -214,7 +214,8 @@ base::result<bool> replace_job(shared_state& node, devices::job& subject) {
   return static_cast<bool>(stored);
 }
 
-base::result<void> delete_jobs_of(shared_state& node, std::string_view tenant) {
+base::result<void> delete_jobs_of(device_shared& node,
+                                  std::string_view tenant) {
   for (const auto& subject : list_jobs(node, tenant))
     if (auto discarded = discard_job(node, subject); !discarded)
       return discarded;
@@ -223,7 +224,7 @@ base::result<void> delete_jobs_of(shared_state& node, std::string_view tenant) {
                                 : base::result<void>{};
 }
 
-job_references references_of_open_jobs(const shared_state& node) {
+job_references references_of_open_jobs(const device_shared& node) {
   job_references references;
   for (const auto& subject : list_jobs(node, {})) {
     if (!subject.final_counts)

@@ -12,7 +12,7 @@
 
 namespace troupe::actors {
 
-struct shared_state;
+struct device_shared;
 
 /// The limit of a new job's record. It leaves room for the job's counts.
 inline constexpr std::size_t job_record_bytes_max = std::size_t{224} << 10;
@@ -25,30 +25,31 @@ inline constexpr std::size_t job_records_bytes_max = std::size_t{16} << 20;
 
 // ---- These read only the cluster metadata, and do not block. ---------------
 
-base::result<devices::job> find_job(const shared_state& node,
+base::result<devices::job> find_job(const device_shared& node,
                                     std::string_view id,
                                     std::string_view tenant);
 /// The newest first.
-std::vector<devices::job> list_jobs(const shared_state& node,
+std::vector<devices::job> list_jobs(const device_shared& node,
                                     std::string_view tenant);
 
 // ---- These block. ----------------------------------------------------------
 
 /// Checks the limits of the job's owner, and returns the stored job.
-base::result<devices::job> create_job(shared_state& node, devices::job subject);
+base::result<devices::job> create_job(device_shared& node,
+                                      devices::job subject);
 
 using job_edit = std::function<base::result<void>(devices::job&)>;
 /// Changes a job unless `edit` fails, which is called again if another change
 /// has come first. On return, all shards that answer act on the change.
-base::result<devices::job> change_job(shared_state& node, std::string_view id,
+base::result<devices::job> change_job(device_shared& node, std::string_view id,
                                       std::string_view tenant,
                                       const job_edit& edit);
 
 /// Stores the job if its record still has `subject.revision`, and updates that.
 /// @returns false if the record has another revision.
-base::result<bool> replace_job(shared_state& node, devices::job& subject);
+base::result<bool> replace_job(device_shared& node, devices::job& subject);
 
 /// Cancels and deletes all jobs of a tenant, and its rule for approvals.
-base::result<void> delete_jobs_of(shared_state& node, std::string_view tenant);
+base::result<void> delete_jobs_of(device_shared& node, std::string_view tenant);
 
 } // namespace troupe::actors

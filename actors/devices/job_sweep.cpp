@@ -1,6 +1,6 @@
 #include "actors/devices/job_sweep.hpp"
 
-#include "actors/shards/shared_state.hpp"
+#include "actors/devices/device_shared.hpp"
 #include "devices/row_keys.hpp"
 
 namespace troupe::actors {
@@ -24,7 +24,7 @@ std::vector<std::string> swept_prefixes(const std::string& job_id,
 
 } // namespace
 
-job_sweep::job_sweep(const shared_state& node, const device_store& store)
+job_sweep::job_sweep(const device_shared& node, const device_store& store)
   : node_(node),
     store_(store),
     positions_(store.shard_count()) {}

@@ -12,7 +12,7 @@ namespace troupe::actors {
 /// which at most repeats notifications. It blocks.
 class job_sweep {
 public:
-  job_sweep(const shared_state& node, const device_store& store);
+  job_sweep(const device_shared& node, const device_store& store);
 
   /// Applies the action to the next few pages of these shards. A shard that
   /// has finished begins again.
@@ -41,7 +41,7 @@ private:
   base::result<device_page<std::string>> read_page(row_scan range,
                                                    job_step& step) const;
 
-  const shared_state& node_;
+  const device_shared& node_;
   const device_store& store_;
   std::vector<position> positions_; ///< by shard
 };

@@ -1,7 +1,7 @@
 #include "actors/devices/job_watch.hpp"
 
+#include "actors/devices/device_shared.hpp"
 #include "actors/devices/job_rollout.hpp"
-#include "actors/shards/shared_state.hpp"
 
 namespace troupe::actors {
 

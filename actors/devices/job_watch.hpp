@@ -9,13 +9,13 @@
 namespace troupe::actors {
 
 class job_rollout;
-struct shared_state;
+struct device_shared;
 
 /// It asks each shard one question, however many jobs wait, and reads their
 /// rows only where the progress of some job has changed. It blocks.
 class job_watch {
 public:
-  explicit job_watch(shared_state& node) : node_(node) {}
+  explicit job_watch(device_shared& node) : node_(node) {}
 
   /// Does nothing until about a second after the last time.
   /// @param rollouts  one for each of `jobs`.
@@ -23,7 +23,7 @@ public:
             const std::vector<job_rollout*>& rollouts);
 
 private:
-  shared_state& node_;
+  device_shared& node_;
   /// The `device_status::job_changes` up to which each shard was compared.
   std::vector<std::uint64_t> compared_;
   std::chrono::steady_clock::time_point next_poll_{};

@@ -1,7 +1,7 @@
 #include "actors/devices/offer_check.hpp"
 
 #include "actors/devices/device_hub.hpp"
-#include "actors/shards/shared_state.hpp"
+#include "actors/devices/device_shared.hpp"
 #include "devices/job.hpp"
 #include "protocol/origin.hpp"
 
@@ -32,7 +32,7 @@ offer_terms_cache::find(const record_board& records, std::string_view job) {
   return terms_[std::string{job}] = devices::terms_of(*parsed);
 }
 
-bool is_withdrawn_offer(shared_state& node, const protocol::message& message,
+bool is_withdrawn_offer(device_shared& node, const protocol::message& message,
                         std::chrono::steady_clock::time_point now) {
   const auto text = protocol::decode_origin(message.origin()).job_offers;
   for (const auto& offer : devices::parse_offers(text)) {

@@ -17,7 +17,7 @@ class message;
 namespace troupe::actors {
 
 class record_board;
-struct shared_state;
+struct device_shared;
 
 /// Saves parsing a job's record for each notification. Thread-safe.
 class offer_terms_cache {
@@ -33,7 +33,7 @@ private:
 
 /// Whether the message offers a job that has been paused, canceled, deleted or
 /// announced again since. It does not block.
-bool is_withdrawn_offer(shared_state& node, const protocol::message& message,
+bool is_withdrawn_offer(device_shared& node, const protocol::message& message,
                         std::chrono::steady_clock::time_point now);
 
 } // namespace troupe::actors

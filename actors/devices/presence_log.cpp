@@ -1,8 +1,9 @@
 #include "actors/devices/presence_log.hpp"
 
+#include "actors/devices/device_shared.hpp"
 #include "actors/devices/device_store.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
-#include "actors/shards/reactor.hpp"
+#include "actors/routing/routing_reactor.hpp"
 #include "devices/row_keys.hpp"
 
 #include <chrono>
@@ -41,7 +42,7 @@ std::vector<row_scan> scans_of_lost(const device_store& store,
 
 /// Proposes a `Change` with the `items` of each shard, in their order.
 template <class Change, class Item>
-void propose_by_shard(reactor& on, std::vector<Item>&& items) {
+void propose_by_shard(routing_reactor& on, std::vector<Item>&& items) {
   std::vector<Change> changes(on.dials().shards);
   const auto send = [&](std::uint16_t index) {
     on.outboxes().to_shard(
@@ -61,28 +62,28 @@ void propose_by_shard(reactor& on, std::vector<Item>&& items) {
 
 } // namespace
 
-void presence_log::report(reactor& on, devices::presence_change&& change) {
+void presence_log::report(device_shared& node,
+                          devices::presence_change&& change) {
   std::unique_lock lock(mutex_);
   gathered_.push_back(std::move(change));
   const auto size = gathered_.size();
   lock.unlock();
-  auto& node = on.shared();
   if (size == presence_batch_max) {
     propose_soon(node);
   } else if (size == 1) {
     auto& first = *node.reactors.front();
-    first.post([this, &first] {
-      timer_node_ = &first.shared();
+    first.post([this, &first, &node] {
+      timer_node_ = &node;
       first.wheel().arm(*this, first.now() + presence_delay);
     });
   }
 }
 
-void presence_log::propose_soon(shared_state& node) {
+void presence_log::propose_soon(device_shared& node) {
   node.reactors.front()->post([this, &node] { propose(node); });
 }
 
-void presence_log::propose(shared_state& node) {
+void presence_log::propose(device_shared& node) {
   net::timing_wheel::disarm(*this);
   std::unique_lock lock(mutex_);
   auto changes = std::exchange(gathered_, {});
@@ -91,7 +92,7 @@ void presence_log::propose(shared_state& node) {
                                              std::move(changes));
 }
 
-void note_on_timelines(shared_state& node,
+void note_on_timelines(device_shared& node,
                        std::vector<devices::timeline_note> notes) {
   // A node without a majority would pile the proposals up.
   if (!notes.empty() && node.has_devices.load() && !node.cut_off.load())
@@ -101,7 +102,7 @@ void note_on_timelines(shared_state& node,
     });
 }
 
-base::result<void> release_lost_devices(shared_state& node) {
+base::result<void> release_lost_devices(device_shared& node) {
   const device_store store{node};
   // A shard that fails does not hold the others up, and the next call tries it
   // again.

@@ -1,8 +1,8 @@
 #include "actors/devices/receipt_store.hpp"
 
 #include "actors/devices/device_row_reader.hpp"
+#include "actors/devices/device_shared.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
-#include "actors/shards/shared_state.hpp"
 #include "devices/row_keys.hpp"
 #include "shard/devices/device_codec.hpp"
 #include "shard/split/split_record.hpp"
@@ -21,7 +21,7 @@ base::error damaged_receipt(const shard::record_error& failure) {
 
 /// Leaves out the IDs without a row.
 base::result<std::vector<devices::receipt>>
-read_receipts(shared_state& node,
+read_receipts(device_shared& node,
               const std::vector<devices::receipt_id>& ids) try {
   std::vector<device_row_reader::address> addresses;
   addresses.reserve(ids.size());
@@ -49,7 +49,7 @@ bool is_receipt_position(std::string_view text) {
          && devices::receipt_id::parse(text.substr(half));
 }
 
-base::result<void> erase_receipts_in(shared_state& node, std::uint16_t number,
+base::result<void> erase_receipts_in(device_shared& node, std::uint16_t number,
                                      const std::string& tenant) try {
   const device_row_reader reader{node, {}};
   row_scan range{.prefixes = {devices::row_prefix(devices::row_kind::receipt)},
@@ -79,7 +79,7 @@ base::result<void> erase_receipts_in(shared_state& node, std::uint16_t number,
 } // namespace
 
 base::result<std::optional<devices::receipt>>
-find_receipt(shared_state& node, const devices::receipt_id& id) {
+find_receipt(device_shared& node, const devices::receipt_id& id) {
   // A call that is repeated after a split names the topic's new shard.
   auto found = read_receipts(
     node, id.shard() != 0 && node.records.find(shard::split_record::key)
@@ -95,7 +95,7 @@ find_receipt(shared_state& node, const devices::receipt_id& id) {
 }
 
 base::result<device_page<devices::receipt>>
-scan_receipts(shared_state& node, std::string_view client_id,
+scan_receipts(device_shared& node, std::string_view client_id,
               std::string_view tenant, std::string_view after,
               std::size_t limit) {
   if (!after.empty() && !is_receipt_position(after))
@@ -125,7 +125,7 @@ scan_receipts(shared_state& node, std::string_view client_id,
   return page;
 }
 
-base::result<void> erase_receipts_of(shared_state& node,
+base::result<void> erase_receipts_of(device_shared& node,
                                      const std::string& tenant) {
   std::vector<device_row_reader::address> addresses;
   addresses.reserve(node.shard_count());

@@ -1,10 +1,11 @@
 #include "actors/hooks/hooked_message.hpp"
 
-#include "actors/clients/events/hook_events.hpp"
-#include "actors/shards/reactor.hpp"
+#include "actors/routing/origins.hpp"
+#include "actors/routing/routing_reactor.hpp"
 #include "actors/tenants/topic_mount.hpp"
 #include "devices/renewal.hpp"
 #include "devices/topics.hpp"
+#include "protocol/hash.hpp"
 #include "protocol/safe_text.hpp"
 #include "protocol/topic.hpp"
 
@@ -35,7 +36,8 @@ std::string_view tenant_owning(const tenant_table& tenants,
 
 } // namespace
 
-hooked_message::hooked_message(reactor& on, protocol::message_ptr original,
+hooked_message::hooked_message(routing_reactor& on,
+                               protocol::message_ptr original,
                                const limits& allowed)
   : on_(on),
     table_(on.access().hooks),
@@ -161,6 +163,32 @@ void hooked_message::end(outcome with) {
          .topic = self->message().topic()});
     std::exchange(self->then_, nullptr)(*self);
   });
+}
+
+void set_hook_message(routing_reactor& on, protocol::message_ptr message,
+                      hook_request& into) {
+  const auto from = protocol::decode_origin(message->origin());
+  into.received_ms =
+    shard_ms(on.shared(), message->received_at()) + from.clock_lead_ms;
+  // A message gets its final time after the hook, but has to keep its ID.
+  into.message_id = message_id(
+    *message, from,
+    from.serial != 0 ? static_cast<std::int64_t>(protocol::hash64(from.node))
+                     : into.received_ms);
+  into.qos = message->qos();
+  into.message = std::move(message);
+}
+
+void notify_unwanted(routing_reactor& on, const protocol::message& message) {
+  // What the node itself publishes has no origin, and nobody misses it.
+  if (!on.hooks_want(hook_point::message_dropped)
+      || !on.access().hooks->wants(hook_point::message_dropped, message.topic())
+      || protocol::decode_origin(message.origin()).client_id.empty())
+    return;
+  hook_request request{.point = hook_point::message_dropped,
+                       .text = "no_subscribers"};
+  set_hook_message(on, protocol::message_ptr::share(message).kept(), request);
+  on.access().hooks->notify(std::move(request));
 }
 
 } // namespace troupe::actors

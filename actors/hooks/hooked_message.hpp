@@ -7,7 +7,7 @@
 
 namespace troupe::actors {
 
-class reactor;
+class routing_reactor;
 struct mqtt_options;
 
 /// Between `start` and its callback, the object belongs to the servers'
@@ -24,7 +24,7 @@ public:
   };
 
   /// @param original  has its mountpoint and its origin, but no `$delayed/`.
-  hooked_message(reactor& on, protocol::message_ptr original,
+  hooked_message(routing_reactor& on, protocol::message_ptr original,
                  const limits& allowed);
 
   /// @param then  is called once, in a later task of the reactor.
@@ -49,7 +49,7 @@ private:
   void restart();
   void end(outcome with);
 
-  reactor& on_;
+  routing_reactor& on_;
   std::shared_ptr<const auth::hooks::hook_table> table_;
   protocol::message_ptr original_;
   std::size_t next_server_ = 0;
@@ -62,5 +62,11 @@ private:
   std::string cause_; ///< names the server that has refused or failed
   std::function<void(hooked_message&)> then_;
 };
+
+/// Puts a message with its ID and time into a request.
+void set_hook_message(routing_reactor& on, protocol::message_ptr message,
+                      auth::hooks::hook_request& into);
+/// Tells the servers that want to know that a message had no subscriber.
+void notify_unwanted(routing_reactor& on, const protocol::message& message);
 
 } // namespace troupe::actors

@@ -1,5 +1,7 @@
 #include "actors/operations/backlogs.hpp"
 
+#include "actors/shards/shared_state.hpp"
+
 #include <algorithm>
 #include <iterator>
 #include <map>

@@ -7,6 +7,8 @@
 
 namespace troupe::actors {
 
+struct shared_state;
+
 // These block, so they are not for reactors.
 
 /// By share name, then by filter.

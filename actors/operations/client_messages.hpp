@@ -1,7 +1,7 @@
 #pragma once
 // Messages that a connected client is to have still.
 
-#include "protocol/message.hpp"
+#include "actors/queries/shard_query.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -11,12 +11,6 @@
 namespace troupe::actors {
 
 class node;
-
-struct open_message {
-  protocol::message_ptr what;
-  protocol::qos qos{};                 ///< as it goes to this client
-  std::uint16_t packet_identifier = 0; ///< 0: not sent yet
-};
 
 enum class open_messages : std::uint8_t {
   queued,    ///< wait for the client to acknowledge others

@@ -2,6 +2,7 @@
 
 #include "actors/clients/connection/connection.hpp"
 #include "actors/clients/connection/inside_door.hpp"
+#include "actors/shards/reactor.hpp"
 #include "actors/shards/reactor_calls.hpp"
 
 #include <algorithm>

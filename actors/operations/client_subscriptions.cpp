@@ -71,7 +71,7 @@ public:
   }
 
 private:
-  reactor* on_ = nullptr;
+  client_reactor* on_ = nullptr;
   std::size_t shards_ = 0; ///< when it was added
   std::string filter_;
   answer_box<bool> arrived_;

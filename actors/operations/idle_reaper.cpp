@@ -45,6 +45,7 @@ bool burdens(const offline_session& session, std::uint64_t bytes,
 } // namespace
 
 void idle_reaper::start() {
+  node_.places.store(this);
   const auto report = [this](const std::string& what) {
     node_.log({log_level::error, "session.reclaimed",
                "cannot end idle sessions: " + what});

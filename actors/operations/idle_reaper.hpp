@@ -3,6 +3,7 @@
 
 #include "actors/operations/idle_sessions.hpp"
 #include "actors/quotas/backlog_shares.hpp"
+#include "actors/shards/shared_state.hpp"
 #include "base/background_task.hpp"
 
 #include <atomic>
@@ -15,8 +16,9 @@ namespace troupe::actors {
 
 /// It makes room in three cases: a login finds its tenant at `max_sessions`, an
 /// idle session's backlog reaches a quota, or the disk is almost full. Each
-/// node acts for its own clients and replicas. Thread-safe.
-class idle_reaper {
+/// node acts for its own clients and replicas. It has to outlive the
+/// reactors' run. Thread-safe.
+class idle_reaper final : public place_finder {
 public:
   explicit idle_reaper(shared_state& node) : node_(node) {}
 
@@ -24,9 +26,7 @@ public:
   void start();
   void stop();
 
-  /// Does not block. If it returns true, the connection gets `claim_late` when
-  /// a session of the tenant has ended for it, or else `claim_refused`.
-  bool ask_for_place(const std::string& tenant, shard::client_ref who);
+  bool ask_for_place(const std::string& tenant, shard::client_ref who) override;
 
 private:
   void free_places(bool may_end);

@@ -44,7 +44,7 @@ struct editor {
   std::shared_ptr<shard::session_record> record{}; ///< null unless applied
   std::size_t awaited = 1; ///< the barrier, and the shards of the filters
 
-  void begin(reactor& on, client_ref who) const {
+  void begin(routing_reactor& on, client_ref who) const {
     shard::claim_command claim;
     claim.client_id = edit.client_id;
     claim.who = who;
@@ -57,7 +57,7 @@ struct editor {
   }
 
   /// @returns whether more events are due.
-  bool handle(reactor& on, client_ref who, const client_event& event) {
+  bool handle(routing_reactor& on, client_ref who, const client_event& event) {
     if (const auto* grant = std::get_if<claim_granted_ptr>(&event))
       release(on, who, **grant);
     else if (std::holds_alternative<hold_committed>(event)
@@ -67,7 +67,8 @@ struct editor {
            && !std::holds_alternative<claim_superseded>(event);
   }
 
-  void release(reactor& on, client_ref who, const shard::claim_granted& grant) {
+  void release(routing_reactor& on, client_ref who,
+               const shard::claim_granted& grant) {
     const auto index = on.shard_of(edit.client_id);
     auto next = grant.record ? *grant.record : shard::session_record{};
     const bool applies =
@@ -94,7 +95,7 @@ struct editor {
   }
 
   /// An existing subscription is repeated, for its shards' confirmations.
-  void subscribe(reactor& on, client_ref who, std::uint64_t epoch,
+  void subscribe(routing_reactor& on, client_ref who, std::uint64_t epoch,
                  const shard::subscription_record& wanted,
                  shard::session_record& to) {
     auto at = std::ranges::find_if(to.subscriptions, [&](const auto& one) {
@@ -130,7 +131,7 @@ struct backlog_part {
   std::vector<shard::kept_message> found{};
 
   shard_request request(const std::string& client_id) const {
-    return {0, [client_id, from = at](reactor& on, client_ref who) {
+    return {0, [client_id, from = at](routing_reactor& on, client_ref who) {
               shard::fetch_read read{client_id, who, from.sequence};
               read.only_inspects = true;
               on.outboxes().to_shard(from.shard, std::move(read));
@@ -290,8 +291,8 @@ edit_sessions(shared_state& node, std::vector<session_edit> edits) {
     const auto one = std::make_shared<editor>(editor{std::move(edits[i])});
     editors.emplace_back(i, one);
     requests.push_back(
-      {0, [one](reactor& on, client_ref who) { one->begin(on, who); },
-       [one](reactor& on, client_ref who, client_event& event) {
+      {0, [one](routing_reactor& on, client_ref who) { one->begin(on, who); },
+       [one](routing_reactor& on, client_ref who, client_event& event) {
          return one->handle(on, who, event);
        },
        true});
@@ -303,8 +304,9 @@ edit_sessions(shared_state& node, std::vector<session_edit> edits) {
     if (!answers[k] || !after)
       results[i] = no_answer();
     else if (std::holds_alternative<claim_refused>(*answers[k]))
-      results[i] = {{base::error_kind::conflict,
-                     "the session has ended, or the disk has no room for it"}};
+      results[i] =
+        base::error{base::error_kind::conflict,
+                    "the session has ended, or the disk has no room for it"};
     else
       results[i] = one->result((*after)[i]);
   }

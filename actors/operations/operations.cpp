@@ -39,7 +39,8 @@ void operations::on_clients(
 }
 
 std::optional<client_event>
-operations::ask(std::size_t on, std::function<void(reactor&, client_ref)> begin,
+operations::ask(std::size_t on,
+                std::function<void(routing_reactor&, client_ref)> begin,
                 std::chrono::milliseconds timeout) const {
   return std::move(send_requests(shared_, {{on, std::move(begin)}},
                                  wait_limit::or_shutdown(timeout))
@@ -83,8 +84,8 @@ operations::retained_found operations::retained(const std::string& filter,
     const auto limit =
       std::min(page_size,
                walk.page_rows(skip - all.skipped + most + 1 - all.rows.size()));
-    auto said = ask(0, [filter, limit, key = from.after,
-                        shard = from.shard](reactor& on, client_ref who) {
+    auto said = ask(0, [filter, limit, key = from.after, shard = from.shard](
+                         routing_reactor& on, client_ref who) {
       shard::retained_read what;
       what.filter = filter;
       what.who = who;
@@ -153,8 +154,9 @@ operations::published operations::publish(const publication& what) {
     std::string refusal; ///< written before the answer is sent
   };
   const auto noted = std::make_shared<counted>();
-  const auto said = ask(0, [what, noted, delay = what.delay_seconds](
-                             reactor& on, client_ref who) {
+  const auto said = ask(0, [&on = *shared_.reactors.front(), what, noted,
+                            delay = what.delay_seconds](routing_reactor&,
+                                                        client_ref who) {
     if (what.payload.size() > on.mqtt().max_packet_size) {
       noted->limit = on.mqtt().max_packet_size;
       on.router().to_client(who,

@@ -211,10 +211,11 @@ public:
 private:
   /// For each connection on its reactor, so many in one turn.
   void on_clients(const std::function<void(reactor&, connection&)>& f) const;
-  /// Lets `begin(reactor&, client_ref)` ask something of shards in that name.
+  /// Lets `begin(routing_reactor&, client_ref)` ask something of shards in that
+  /// name.
   /// @returns the answer; nullopt: it did not come in time.
   std::optional<client_event>
-  ask(std::size_t on, std::function<void(reactor&, client_ref)> begin,
+  ask(std::size_t on, std::function<void(routing_reactor&, client_ref)> begin,
       std::chrono::milliseconds timeout = patience) const;
   /// Proposes the commands from reactor `on`, and waits until the shard has
   /// applied them and all that the reactor sent before. False: not in time.

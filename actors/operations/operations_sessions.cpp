@@ -117,7 +117,7 @@ fetched_page_ptr operations::fetch(const std::string& client_id,
                                    std::uint16_t shard, std::uint64_t after,
                                    std::size_t limit,
                                    std::chrono::milliseconds timeout) const {
-  const auto read = [=](reactor& on, client_ref me) {
+  const auto read = [=](routing_reactor& on, client_ref me) {
     shard::fetch_read what;
     what.client_id = client_id;
     what.who = me;
@@ -224,12 +224,13 @@ operations::outcome
 operations::replace_session(const shard::claim_command& claim) const {
   // As a CONNECT with Clean Start that leaves at once. It goes on by itself,
   // so a late answer does not leave an owner that nobody knows.
-  const auto begin = [claim](reactor& on, client_ref who) {
+  const auto begin = [claim](routing_reactor& on, client_ref who) {
     auto own = claim;
     own.who = who;
     on.outboxes().to_shard(on.shard_of(claim.client_id), std::move(own));
   };
-  const auto leave = [client_id = claim.client_id](reactor& on, client_ref who,
+  const auto leave = [client_id = claim.client_id](routing_reactor& on,
+                                                   client_ref who,
                                                    client_event& what) {
     const auto* grant = std::get_if<claim_granted_ptr>(&what);
     if (grant == nullptr)

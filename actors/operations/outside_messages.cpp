@@ -1,10 +1,9 @@
 #include "actors/operations/outside_messages.hpp"
 
 #include "actors/clients/delivery/publish_message.hpp"
+#include "actors/clients/events/client_origins.hpp"
 #include "actors/operations/outside_hooks.hpp"
-#include "actors/routing/origins.hpp"
 #include "actors/routing/quota_exemptions.hpp"
-#include "actors/rules/validations.hpp"
 #include "devices/changes.hpp"
 #include "devices/requests.hpp"
 #include "protocol/publish_rules.hpp"
@@ -184,8 +183,8 @@ void outside_messages::carry_out(reactor& on,
                                  std::optional<std::uint32_t> hooked) {
   // One question stands for all that shards answer.
   const auto open = std::make_shared<std::size_t>(0);
-  const auto who = on.questions().add(
-    on.clients().whose(), [&on, what, to, open](client_event& event) {
+  const auto who =
+    on.questions().add([&on, what, to, open](client_event& event) {
       if (const auto* refusal = std::get_if<device_reply_ptr>(&event))
         on.log({.level = log_level::warning,
                 .cause = "rule.request_rejected",

@@ -3,6 +3,7 @@
 
 #include "actors/node.hpp"
 #include "actors/operations/tracked_messages.hpp"
+#include "actors/routing/origins.hpp"
 #include "actors/rules/validations.hpp"
 
 #include <cstdint>
@@ -18,9 +19,6 @@
 namespace troupe::actors {
 
 class hook_lines;
-
-/// The Client Identifier that rules see, as in EMQX.
-inline constexpr std::string_view http_publisher_id = "http_api";
 
 struct outside_answer {
   /// Of the acknowledgement that a client would get; nullopt: the shard of the

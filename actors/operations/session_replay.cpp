@@ -63,8 +63,8 @@ base::result<void> replay_to_session(node& of, const std::string& client_id,
     if (!refusal.empty())
       return;
     auto& on = client.here();
-    const auto asker = on.questions().add(
-      on.clients().whose(), [&on, kept, who = to.self()](client_event&) {
+    const auto asker =
+      on.questions().add([&on, kept, who = to.self()](client_event&) {
         // The checkpoint of a connection that was taken over has no effect.
         kept.fill(0, on.clients().session_of(who) != nullptr);
         return false;

@@ -9,7 +9,7 @@ namespace troupe::actors {
 
 /// The answer to a read of retained messages follows everything that was
 /// proposed or committed before it in the feed.
-void send_barrier(reactor& on, std::uint16_t shard, client_ref who) {
+void send_barrier(routing_reactor& on, std::uint16_t shard, client_ref who) {
   on.outboxes().to_shard(shard,
                          shard::retained_read{"$barrier", who, 0, {}, 1});
 }
@@ -22,8 +22,7 @@ void when_shard_is_current(node& of, std::string_view topic,
       then();
       return false;
     };
-    send_barrier(on, on.shard_of_topic(name),
-                 on.questions().add(on.clients().whose(), passed));
+    send_barrier(on, on.shard_of_topic(name), on.questions().add(passed));
   });
 }
 
@@ -34,7 +33,7 @@ bool propose_and_wait(shared_state& node, std::vector<shard_proposal> proposals,
   for (auto& one : proposals)
     requests.push_back(
       {one.from, [index = one.shard, commands = std::move(one.commands)](
-                   reactor& on, client_ref who) mutable {
+                   routing_reactor& on, client_ref who) mutable {
          for (auto& command : commands)
            on.outboxes().to_shard(index, std::move(command));
          send_barrier(on, index, who);

@@ -12,13 +12,16 @@
 
 namespace troupe::actors {
 
+class routing_reactor;
+struct shared_state;
 class node;
 class reactor;
 
 /// Has `who` get a retained page when the shard has applied all that `on` has
 /// sent to it so far, and this node has heard of everything that the shard
 /// committed before. Without a quorum no page comes. On the thread of `on`.
-void send_barrier(reactor& on, std::uint16_t shard, shard::client_ref who);
+void send_barrier(routing_reactor& on, std::uint16_t shard,
+                  shard::client_ref who);
 
 /// Calls `then` on a reactor when a barrier of the topic's shard has passed.
 void when_shard_is_current(node& of, std::string_view topic,

@@ -5,6 +5,8 @@
 #include "auth/authorization_chain.hpp"
 #include "auth/ban_list.hpp"
 #include "auth/decision_cache.hpp"
+#include "auth/flapping.hpp"
+#include "auth/guard.hpp"
 #include "auth/method.hpp"
 
 #include <chrono>
@@ -22,6 +24,12 @@ struct hook_table;
 } // namespace troupe::auth
 
 namespace troupe::actors {
+
+struct admission_options {
+  auth::guard_options guard;
+  auth::flapping_detector::options flapping;
+  auth::ban_table::options bans;
+};
 
 /// Replaced as a whole by a reload; each reactor has it as it is. The objects
 /// that it points to are thread-safe.

@@ -1,7 +1,6 @@
 #pragma once
 // `mqtt.*`, `retainer.*`, `delayed.*`, `durable.*`: what holds for clients.
 
-#include "actors/routing/subscription_index.hpp"
 #include "protocol/auto_subscription.hpp"
 
 #include <algorithm>
@@ -16,6 +15,17 @@
 namespace troupe::actors {
 
 class topic_rewrites;
+
+/// How a shared group picks the member for a message; EMQX's names.
+enum class share_strategy : std::uint8_t {
+  random,
+  round_robin,
+  round_robin_per_group,
+  sticky,
+  local,
+  hash_clientid,
+  hash_topic,
+};
 
 /// The clients that get one copy of a message for each matching subscription.
 enum class copy_clients : std::uint8_t { none, mqtt5, all };

@@ -1,7 +1,6 @@
 #pragma once
 // What the node is told when it is made; filled from the configuration.
 
-#include "actors/clients/access/admission.hpp"
 #include "actors/observation/overload_rules.hpp"
 #include "actors/observation/slow_subscriptions.hpp"
 #include "actors/options/access_control.hpp"

@@ -1,10 +1,10 @@
 #pragma once
 // The queries about a shard's state, and their answers.
 
-#include "actors/operations/client_messages.hpp"
 #include "actors/queries/subscription_selection.hpp"
 #include "base/outlined_variant.hpp"
 #include "devices/changes.hpp"
+#include "protocol/message.hpp"
 #include "shard/audit/audit_records.hpp"
 #include "shard/client_ref.hpp"
 #include "shard/state/rows.hpp"
@@ -22,6 +22,12 @@
 #include <vector>
 
 namespace troupe::actors {
+
+struct open_message {
+  protocol::message_ptr what;
+  protocol::qos qos{};                 ///< as it goes to this client
+  std::uint16_t packet_identifier = 0; ///< 0: not sent yet
+};
 
 /// A page ends at whichever limit comes first, so it may be empty although more
 /// rows follow. Its cursor is a key, which is valid on every replica.

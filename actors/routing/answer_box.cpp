@@ -1,6 +1,6 @@
 #include "actors/routing/answer_box.hpp"
 
-#include "actors/shards/shared_state.hpp"
+#include "actors/routing/routing_shared.hpp"
 
 #include <algorithm>
 #include <cassert>
@@ -16,7 +16,7 @@ std::unique_lock<std::mutex> answer_places::fill(std::size_t place) {
   return lock;
 }
 
-std::unique_lock<std::mutex> answer_places::wait(const shared_state& node,
+std::unique_lock<std::mutex> answer_places::wait(const routing_shared& node,
                                                  const wait_limit& limit) {
   using clock = std::chrono::steady_clock;
   constexpr std::chrono::milliseconds shutdown_poll{100};

@@ -13,7 +13,7 @@
 
 namespace troupe::actors {
 
-struct shared_state;
+struct routing_shared;
 
 /// What ends a wait whose answers do not come. By default nothing does.
 struct wait_limit {
@@ -24,7 +24,7 @@ struct wait_limit {
 
   std::optional<std::chrono::milliseconds> timeout{};
   std::stop_token stop{};
-  bool ends_at_shutdown = false; ///< see `shared_state::no_more_questions`
+  bool ends_at_shutdown = false; ///< see `routing_shared::no_more_questions`
 };
 
 /// The part of an `answer_box` that does not depend on the answers' type.
@@ -36,7 +36,7 @@ public:
   [[nodiscard]] std::unique_lock<std::mutex> fill(std::size_t place);
   /// Waits, and marks all places as empty. Take the answers while holding the
   /// lock.
-  [[nodiscard]] std::unique_lock<std::mutex> wait(const shared_state& node,
+  [[nodiscard]] std::unique_lock<std::mutex> wait(const routing_shared& node,
                                                   const wait_limit& limit);
 
 private:
@@ -62,14 +62,14 @@ public:
 
   /// Waits until all places are filled, and empties the box. The answers that
   /// have not come have their default value. Not on a reactor.
-  std::vector<Answer> wait(const shared_state& node,
+  std::vector<Answer> wait(const routing_shared& node,
                            const wait_limit& limit = {}) const {
     const auto lock = state_->places.wait(node, limit);
     return std::exchange(state_->answers,
                          std::vector<Answer>(state_->answers.size()));
   }
   /// The same for a box with one place.
-  Answer wait_one(const shared_state& node,
+  Answer wait_one(const routing_shared& node,
                   const wait_limit& limit = {}) const {
     return std::move(wait(node, limit).front());
   }

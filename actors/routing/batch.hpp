@@ -71,7 +71,7 @@ struct batch {
   std::vector<filter_node*> nodes;
 };
 
-/// See `reactor::after_catch_up`.
+/// See `client_reactor::after_catch_up`.
 struct feed_barrier {
   client_ref who;
   bool catches_up = true;

@@ -1,10 +1,10 @@
 #include "actors/routing/inbox.hpp"
 
-#include "actors/shards/reactor.hpp"
+#include "actors/routing/routing_reactor.hpp"
 
 namespace troupe::actors {
 
-inbox::inbox(shared_state& node, std::size_t index)
+inbox::inbox(routing_shared& node, std::size_t index)
   : node_(node),
     own_credit_(node.credits.between(index, index)),
     credit_max_(node.options.actors.credit),

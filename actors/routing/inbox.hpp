@@ -12,7 +12,7 @@
 
 namespace troupe::actors {
 
-struct shared_state;
+struct routing_shared;
 
 /// A FIFO queue that keeps deliveries in order when they take several event
 /// loop iterations. While it is not empty, the reactor's own shards append
@@ -20,7 +20,7 @@ struct shared_state;
 class inbox {
 public:
   /// @param index  of the receiving reactor.
-  inbox(shared_state& node, std::size_t index);
+  inbox(routing_shared& node, std::size_t index);
 
   bool empty() const noexcept { return queue_.empty(); }
   /// Whether the items from this reactor have used up their credit.
@@ -71,7 +71,7 @@ private:
   void return_credit(const batch& in);
 
   std::deque<waiting_batch> queue_;
-  shared_state& node_;
+  routing_shared& node_;
   credit_account& own_credit_;
   std::size_t credit_max_;
   std::uint16_t index_;

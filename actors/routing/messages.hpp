@@ -2,6 +2,7 @@
 // What the actors of a node tell each other: the messages, and for each actor
 // the list of those that it takes.
 
+#include "actors/runtime/interface.hpp"
 #include "shard/state/effects.hpp"
 
 #include <memory>
@@ -13,18 +14,6 @@
 namespace troupe::actors {
 
 using shard::client_ref;
-
-/// The messages that an actor takes. For each the actor has a method `handle`,
-/// which is called
-/// - by code on the actor's own reactor, directly;
-/// - with what comes in a batch from another reactor (`router::to_client`);
-/// - with what comes through CAF: `actor_of` is the handle to send to, and a
-///   message that is not in the list does not compile.
-template <class... Messages>
-struct interface {
-  template <class T>
-  static constexpr bool takes = (std::is_same_v<T, Messages> || ...);
-};
 
 // ---- connection ------------------------------------------------------------
 
@@ -195,3 +184,13 @@ concept taken_message =
   || dispatcher_interface::takes<T> || shard_interface::takes<T>;
 
 } // namespace troupe::actors
+
+namespace caf {
+template <class T>
+struct allowed_unsafe_message_type;
+} // namespace caf
+
+/// Messages never leave the process, so that CAF need not know how to write
+/// them.
+template <troupe::actors::taken_message T>
+struct caf::allowed_unsafe_message_type<T> : std::true_type {};

@@ -1,39 +1,26 @@
 #pragma once
-// The observers of a reactor's events in one word, so that an event to which
-// nobody listens costs one test.
+// The bits of rules and hooks among the `observers` of a reactor.
 
 #include "actors/routing/rule_event.hpp"
+#include "actors/runtime/event_loop.hpp"
 #include "auth/hooks/hook_point.hpp"
-
-#include <cstdint>
 
 namespace troupe::actors {
 
-/// The lower half has a bit for each event that rules want. The upper half has
-/// one for each hook, and its highest bit says that a trace is running.
-using observers = std::uint64_t;
+// The lower half has a bit for each event that rules want, and the upper half
+// one for each hook.
 static_assert(rule_event_count <= 32 && auth::hooks::hook_point_count < 32);
-
 inline constexpr observers by_rules = 0xFFFF'FFFF;
-inline constexpr observers by_traces = observers{1} << 63U;
 inline constexpr observers by_hooks = ~(by_rules | by_traces);
 
 constexpr observers observer(rule_event event) noexcept {
   return bit_of(event);
 }
+constexpr observers observers_of(auth::hooks::hook_points points) noexcept {
+  return observers{points} << 32U;
+}
 constexpr observers observer(auth::hooks::hook_point point) noexcept {
-  return observers{auth::hooks::mask_of(point)} << 32U;
-}
-
-constexpr observers with_rules(observers all, rule_events events) noexcept {
-  return (all & ~by_rules) | events;
-}
-constexpr observers with_hooks(observers all,
-                               auth::hooks::hook_points points) noexcept {
-  return (all & ~by_hooks) | observers{points} << 32U;
-}
-constexpr observers with_traces(observers all, bool is_tracing) noexcept {
-  return is_tracing ? all | by_traces : all & ~by_traces;
+  return observers_of(auth::hooks::mask_of(point));
 }
 
 } // namespace troupe::actors

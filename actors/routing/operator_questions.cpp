@@ -2,8 +2,8 @@
 
 namespace troupe::actors {
 
-client_ref operator_questions::add(client_ref like, answered f) {
-  auto who = like;
+client_ref operator_questions::add(answered f) {
+  auto who = whose_;
   do {
     last_ = (last_ + 1) & ~first;
     who.slot = first | last_;

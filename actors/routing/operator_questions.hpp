@@ -15,8 +15,10 @@ public:
   /// @returns false: it wants no more.
   using answered = std::function<bool(client_event&)>;
 
-  /// @param like  what the reference has beside its place: reactor and life.
-  client_ref add(client_ref like, answered f);
+  /// @param whose  names the reactor and the incarnation of the node.
+  explicit operator_questions(client_ref whose) : whose_(whose) {}
+
+  client_ref add(answered f);
   void remove(client_ref who) { open_.erase(who.slot); }
   /// Hands an answer on. One that is no longer waited for is dropped.
   void handle(client_ref who, client_event& what);
@@ -27,6 +29,7 @@ public:
 
 private:
   static constexpr std::uint32_t first = 0x8000'0000;
+  client_ref whose_;
   std::uint32_t last_ = 0;
   std::unordered_map<std::uint32_t, answered> open_;
 };

@@ -1,6 +1,6 @@
 #include "actors/routing/outboxes.hpp"
 
-#include "actors/shards/reactor.hpp"
+#include "actors/routing/routing_reactor.hpp"
 
 #include <caf/all.hpp>
 
@@ -9,7 +9,7 @@
 
 namespace troupe::actors {
 
-outboxes::outboxes(shared_state& node, std::size_t index, metrics& numbers)
+outboxes::outboxes(routing_shared& node, std::size_t index, metrics& numbers)
   : node_(node),
     numbers_(numbers),
     index_(static_cast<std::uint16_t>(index)),

@@ -12,7 +12,7 @@
 
 namespace troupe::actors {
 
-struct shared_state;
+struct routing_shared;
 
 /// Collects deliveries and commands during an event loop iteration, sends one
 /// batch to each receiver, and charges it to the reactor's credit. Belongs to
@@ -20,7 +20,7 @@ struct shared_state;
 class outboxes {
 public:
   /// @param index  of the sending reactor.
-  outboxes(shared_state& node, std::size_t index, metrics& numbers);
+  outboxes(routing_shared& node, std::size_t index, metrics& numbers);
   /// Must be called once, when all reactors have their dispatchers.
   void connect_reactors();
   void grow(std::size_t shards) { commands_.resize(shards); }
@@ -50,7 +50,7 @@ public:
   bool stalled() const noexcept { return stalled_; }
 
 private:
-  shared_state& node_;
+  routing_shared& node_;
   metrics& numbers_;
   std::uint16_t index_;
   std::size_t filled_ = 0; ///< of `batches_`

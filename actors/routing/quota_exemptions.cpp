@@ -1,9 +1,9 @@
 #include "actors/routing/quota_exemptions.hpp"
 
+#include "actors/quotas/disk_status.hpp"
 #include "actors/quotas/reply_credit.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
-#include "actors/shards/node_storage.hpp"
-#include "actors/shards/reactor.hpp"
+#include "actors/routing/routing_reactor.hpp"
 #include "protocol/client_session.hpp"
 #include "protocol/control_packet.hpp"
 
@@ -17,24 +17,25 @@ namespace {
 /// tenant has.
 constexpr std::string_view receiver_quotas = "/";
 
-bool has_full_receiver(const shared_state& node) {
+bool has_full_receiver(const routing_shared& node) {
   return node.shards_with_full_filters.load(std::memory_order_relaxed) != 0
-         || node.storage->has_full_filters();
+         || node.disk->has_full_filters();
 }
 
 } // namespace
 
-bool is_short_of_space(const shared_state& node) {
-  return node.storage != nullptr
+bool is_short_of_space(const routing_shared& node) {
+  return node.disk != nullptr
          && (node.disk_full.load(std::memory_order_relaxed)
              || node.tenants.storage().may_refuse() || has_full_receiver(node));
 }
 
-bool exempts_reply(reactor& on, std::string_view topic, std::size_t bytes) {
+bool exempts_reply(routing_reactor& on, std::string_view topic,
+                   std::size_t bytes) {
   auto& node = on.shared();
   if (!is_short_of_space(node))
     return false;
-  auto& disk = *node.storage;
+  auto& disk = *node.disk;
   if (disk.options().shares.reply_reserve_bytes == 0)
     return false;
   const auto free = disk.limiting_free_bytes();
@@ -51,7 +52,7 @@ bool exempts_reply(reactor& on, std::string_view topic, std::size_t bytes) {
                                 -static_cast<std::int64_t>(free));
 }
 
-bool exempts_reply(reactor& on, std::string_view topic,
+bool exempts_reply(routing_reactor& on, std::string_view topic,
                    const protocol::publish_packet& in,
                    protocol::client_session& publisher, reply_credit& credit) {
   std::size_t open = 0;
@@ -74,15 +75,15 @@ bool exempts_reply(reactor& on, std::string_view topic,
   return true;
 }
 
-bool exempts_events(shared_state& node) {
-  return node.storage != nullptr && has_full_receiver(node)
-         && !node.storage->options().shares.skips;
+bool exempts_events(routing_shared& node) {
+  return node.disk != nullptr && has_full_receiver(node)
+         && !node.disk->options().shares.skips;
 }
 
-void renew_reply_reserves(shared_state& node) {
-  if (node.storage == nullptr)
+void renew_reply_reserves(routing_shared& node) {
+  if (node.disk == nullptr)
     return;
-  node.storage->replies().renew([&](const std::string& quota) {
+  node.disk->replies().renew([&](const std::string& quota) {
     if (quota == receiver_quotas)
       return has_full_receiver(node);
     for (std::size_t i = 0; i < node.options.actors.shards; ++i)

@@ -1,6 +1,6 @@
 #include "actors/routing/shard_layout.hpp"
 
-#include "actors/shards/reactor.hpp"
+#include "actors/runtime/event_loop.hpp"
 #include "base/task_epoch.hpp"
 #include "shard/split/split_record.hpp"
 
@@ -12,7 +12,8 @@ const shard_map& shard_layout::map() const noexcept {
   const auto since = split_since_.load();
   // In a simulation, a task that waits runs the reactors on its own thread.
   return since != base::task_epoch::never
-             && (reactor::is_caller() || base::task_epoch::has_reached(since))
+             && (event_loop::is_caller()
+                 || base::task_epoch::has_reached(since))
            ? split_
            : first_;
 }

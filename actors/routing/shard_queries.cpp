@@ -1,34 +1,13 @@
 #include "actors/routing/shard_queries.hpp"
 
 #include "actors/routing/answer_box.hpp"
-#include "actors/shards/shard_actor.hpp"
-#include "actors/shards/split/held_work.hpp"
-#include "actors/shards/split/node_switch.hpp"
+#include "actors/routing/routing_shared.hpp"
 
 namespace troupe::actors {
 
-void ask_shard(shared_state& node, std::uint16_t shard, shard_query query,
+void ask_shard(routing_shared& node, std::uint16_t shard, shard_query query,
                const query_options& options, query_callback done) {
-  auto* const actor = node.shard_actors[shard];
-  auto ask = [actor, options,
-              query = std::move(query)](query_callback reply) mutable {
-    actor->ask(std::move(query), options.wanted, options.timeout,
-               std::move(reply));
-  };
-  actor->here().post([&node, actor, is_only = node.shard_count() == 1,
-                      ask = std::move(ask), done = std::move(done)]() mutable {
-    if (is_only && !node.splitting->begin_query())
-      done(nullptr); // Its data may have moved.
-    else if (is_only)
-      ask([&node, tell = std::move(done)](shard_answer_ptr answer) {
-        node.splitting->end_query();
-        tell(std::move(answer));
-      });
-    else if (auto* const held = actor->held())
-      held->add([ask, done]() mutable { ask(std::move(done)); });
-    else
-      ask(std::move(done));
-  });
+  node.port->ask(shard, std::move(query), options, std::move(done));
 }
 
 std::size_t shard_queries::shard_count() const { return node_.shard_count(); }

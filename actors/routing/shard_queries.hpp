@@ -11,7 +11,7 @@
 
 namespace troupe::actors {
 
-struct shared_state;
+struct routing_shared;
 
 struct query_options {
   freshness wanted = freshness::current;
@@ -19,16 +19,37 @@ struct query_options {
   std::chrono::milliseconds timeout{5'000};
 };
 
+/// Identifies the oldest entry and the oldest read for which a node waits in a
+/// shard. 0: there is none.
+struct queue_heads {
+  std::uint64_t entry = 0;
+  std::uint64_t read = 0;
+};
+
+/// The questions to a shard's actor that are no commands. The layer of the
+/// shards implements it. Any thread may call it, and it does not wait.
+class shard_port {
+public:
+  virtual ~shard_port() = default;
+  /// See `ask_shard`.
+  virtual void ask(std::uint16_t shard, shard_query query,
+                   const query_options& options, query_callback done) = 0;
+  /// In a cluster: calls `done` on the shard's reactor, unless it has ended.
+  virtual void read_heads(std::uint16_t shard,
+                          std::function<void(queue_heads)> done) = 0;
+};
+
 /// Does not wait, and may be called on any thread. `done` is called once,
 /// unless the node stops first.
-void ask_shard(shared_state& node, std::uint16_t shard, shard_query query,
+void ask_shard(routing_shared& node, std::uint16_t shard, shard_query query,
                const query_options& options, query_callback done);
 
 /// The calls block, so they are not for reactors. Their error is `unavailable`
 /// if a shard has no leader that answers, and `internal` if its disk fails.
 class shard_queries {
 public:
-  explicit shard_queries(shared_state& node, const query_options& options = {})
+  explicit shard_queries(routing_shared& node,
+                         const query_options& options = {})
     : node_(node),
       options_(options) {}
 
@@ -84,7 +105,7 @@ private:
   std::vector<shard_answer_ptr>
   collect(std::vector<std::pair<std::uint16_t, shard_query>> queries) const;
 
-  shared_state& node_;
+  routing_shared& node_;
   query_options options_;
 };
 

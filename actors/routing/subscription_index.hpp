@@ -20,17 +20,6 @@ namespace troupe::actors {
 
 using shard::client_ref;
 
-/// How a shared group picks the member for a message; EMQX's names.
-enum class share_strategy : std::uint8_t {
-  random,
-  round_robin,
-  round_robin_per_group,
-  sticky,
-  local,
-  hash_clientid,
-  hash_topic,
-};
-
 class member_load;
 
 struct group_member {

@@ -1,11 +1,11 @@
 #include "actors/rules/rule_taps.hpp"
 
-#include "actors/clients/events/event_reports.hpp"
-#include "actors/clients/events/hook_events.hpp"
+#include "actors/hooks/hooked_message.hpp"
 #include "actors/routing/origins.hpp"
 #include "actors/routing/quota_exemptions.hpp"
+#include "actors/routing/routing_reactor.hpp"
+#include "actors/rules/message_reports.hpp"
 #include "actors/rules/validations.hpp"
-#include "actors/shards/reactor.hpp"
 
 #include <algorithm>
 #include <array>
@@ -21,7 +21,7 @@ constexpr rule_events about_messages =
 
 /// Events about messages may be many times what was published, and nobody can
 /// be slowed down for them: so much of all commands may wait for the disk.
-bool has_room(reactor& on, std::size_t bytes) {
+bool has_room(routing_reactor& on, std::size_t bytes) {
   constexpr std::int64_t most = std::int64_t{64} << 20;
   // Shards have not counted those of this turn yet.
   thread_local protocol::time_point turn;
@@ -35,7 +35,7 @@ bool has_room(reactor& on, std::size_t bytes) {
   return waiting < most;
 }
 
-void store(reactor& on, const rule_taps::rule& of, std::uint16_t shard,
+void store(routing_reactor& on, const rule_taps::rule& of, std::uint16_t shard,
            const protocol::message* about, const protocol::origin& from,
            bool is_exempt,
            std::vector<shard::publish_command>* into = nullptr) {
@@ -128,7 +128,7 @@ bool rule_taps::store_qos0(const match_result& of) const {
                      [&](auto place) { return all_[place].stores_qos0; });
 }
 
-void rule_taps::published(reactor& on, const message_ptr& what,
+void rule_taps::published(routing_reactor& on, const message_ptr& what,
                           const match_result& to, std::uint16_t shard,
                           bool wanted) const {
   for (const auto place : to.rules) {
@@ -153,7 +153,8 @@ void rule_taps::published(reactor& on, const message_ptr& what,
   // What the node itself publishes has no origin, and nobody misses it.
   if (!wanted && on.rules_want(rule_event::message_dropped)
       && !protocol::decode_origin(what->origin()).client_id.empty())
-    report_dropped(on, *what, "no_subscribers");
+    report_failed(on, *this, rule_event::message_dropped, *what,
+                  "no_subscribers");
 }
 
 void rule_taps::logged(const protocol::message& what, const match_result& to,
@@ -165,8 +166,9 @@ void rule_taps::logged(const protocol::message& what, const match_result& to,
       tap->stored_for_others(shard);
 }
 
-void rule_taps::happened(reactor& on, rule_event what, std::string_view key,
-                         std::string_view facts, const protocol::message* about,
+void rule_taps::happened(routing_reactor& on, rule_event what,
+                         std::string_view key, std::string_view facts,
+                         const protocol::message* about,
                          std::vector<shard::publish_command>* into) const {
   auto from = new_origin(on.shared(), on.now());
   if (about != nullptr)

@@ -17,7 +17,7 @@ struct publish_command;
 
 namespace troupe::actors {
 
-class reactor;
+class routing_reactor;
 class validation_table;
 struct match_result;
 
@@ -75,7 +75,7 @@ public:
 
   /// A message that is `ruled` goes to its receivers: once in a cluster.
   /// @param wanted  false: it has none.
-  void published(reactor& on, const protocol::message_ptr& what,
+  void published(routing_reactor& on, const protocol::message_ptr& what,
                  const match_result& to, std::uint16_t shard,
                  bool wanted) const;
   /// Such a message has passed the log; see `rule_tap::stored_for_others`.
@@ -86,7 +86,7 @@ public:
   /// @param facts  its columns, an object of JSON.
   /// @param about  the message that it is about; may be null.
   /// @param into  takes the commands instead of the shard, unless it is null.
-  void happened(reactor& on, rule_event what, std::string_view key,
+  void happened(routing_reactor& on, rule_event what, std::string_view key,
                 std::string_view facts, const protocol::message* about,
                 std::vector<shard::publish_command>* into = nullptr) const;
 

@@ -1,10 +1,9 @@
 #include "actors/rules/validations.hpp"
 
-#include "actors/clients/events/event_reports.hpp"
-#include "actors/operations/outside_messages.hpp"
 #include "actors/routing/origins.hpp"
+#include "actors/routing/routing_reactor.hpp"
+#include "actors/rules/message_reports.hpp"
 #include "actors/rules/rule_taps.hpp"
-#include "actors/shards/reactor.hpp"
 
 #include <algorithm>
 
@@ -22,8 +21,8 @@ std::vector<std::uint32_t>& validations_of(const shard::filter_set& filters,
   return places;
 }
 
-void log_invalid(reactor& on, const protocol::message& message, log_level level,
-                 std::string_view text) {
+void log_invalid(routing_reactor& on, const protocol::message& message,
+                 log_level level, std::string_view text) {
   const auto from = protocol::decode_origin(message.origin());
   on.log({.level = level,
           .cause = "validation.failed",
@@ -48,7 +47,8 @@ bool validation_table::covers(std::string_view topic) const {
 }
 
 std::optional<validation_refusal>
-validation_table::run(reactor& on, const protocol::message& message) const {
+validation_table::run(routing_reactor& on, const rule_taps& rules,
+                      const protocol::message& message) const {
   if (message.retain() && message.payload().empty())
     return std::nullopt; // It deletes a retained message.
   // A check may take milliseconds, so the slice has to look at the clock.
@@ -67,10 +67,11 @@ validation_table::run(reactor& on, const protocol::message& message) const {
     if (validation.level)
       log_invalid(on, message, *validation.level, text);
     if (on.rules_want(rule_event::validation_failed))
-      report_invalid(on, message, validation.name,
-                     failure->detail.empty()
-                       ? failure->reason
-                       : failure->reason + ": " + failure->detail);
+      report_failed(on, rules, rule_event::validation_failed, message,
+                    failure->detail.empty()
+                      ? failure->reason
+                      : failure->reason + ": " + failure->detail,
+                    validation.name);
     if (validation.action == failure_action::ignore)
       continue;
     count(on.numbers().validation_failed);
@@ -79,46 +80,6 @@ validation_table::run(reactor& on, const protocol::message& message) const {
   }
   count(on.numbers().validation_succeeded);
   return std::nullopt;
-}
-
-std::optional<validation_refusal>
-validate_publish(reactor& on, const client_link& who,
-                 const protocol::publish_packet& packet, std::string_view topic,
-                 std::string_view origin) {
-  const auto own_origin =
-    origin.empty() ? origin_of(on, who, packet.dup) : std::string{};
-  const auto message = protocol::message::make(
-    {.topic = topic,
-     .payload = packet.payload,
-     .properties = packet.properties,
-     .qos = packet.qos,
-     .retain = packet.retain,
-     .message_expiry_interval = packet.message_expiry_interval,
-     .received_at = on.received_now().at,
-     .origin = origin.empty() ? std::string_view{own_origin} : origin});
-  return on.rules().validations().run(on, *message);
-}
-
-std::optional<validation_refusal> validate_will(reactor& on,
-                                                const client_link& who,
-                                                const protocol::message& will,
-                                                std::string_view topic) {
-  const auto origin = origin_of(on, who, false);
-  auto parts = will.parts();
-  parts.topic = topic;
-  parts.received_at = on.received_now().at;
-  parts.origin = origin;
-  return on.rules().validations().run(on, *protocol::message::make(parts));
-}
-
-std::optional<validation_refusal>
-validate_outside(reactor& on, const protocol::message& message) {
-  const auto& table = on.rules().validations();
-  if (!message.origin().empty())
-    return table.run(on, message);
-  auto from = new_origin(on.shared(), on.now());
-  from.client_id = http_publisher_id;
-  return table.run(on, *protocol::with_origin(message, from));
 }
 
 } // namespace troupe::actors

@@ -1,7 +1,6 @@
 #pragma once
 // Schema validations, as reactors run them on the messages that come in.
 
-#include "protocol/control_packet.hpp"
 #include "protocol/message.hpp"
 #include "shard/state/filter_set.hpp"
 
@@ -14,8 +13,8 @@
 
 namespace troupe::actors {
 
-class client_link;
-class reactor;
+class routing_reactor;
+class rule_taps;
 enum class log_level : std::uint8_t;
 
 enum class failure_action : std::uint8_t { ignore, drop, disconnect };
@@ -61,28 +60,13 @@ public:
   /// Runs the validations of the message's topic until one refuses it, and
   /// counts, logs and reports their failures.
   /// @param message  has its origin.
-  std::optional<validation_refusal> run(reactor& on,
+  std::optional<validation_refusal> run(routing_reactor& on,
+                                        const rule_taps& rules,
                                         const protocol::message& message) const;
 
 private:
   std::vector<entry> all_;
   shard::filter_set filters_; ///< to places in `all_`
 };
-
-// The next three are for the thread of `on`, and only if `reactor::validates`
-// the topic. A topic has its mountpoint, and no `$delayed/SECONDS/`.
-
-/// @param origin  that of the message if it has one; otherwise empty.
-std::optional<validation_refusal>
-validate_publish(reactor& on, const client_link& who,
-                 const protocol::publish_packet& packet, std::string_view topic,
-                 std::string_view origin = {});
-std::optional<validation_refusal> validate_will(reactor& on,
-                                                const client_link& who,
-                                                const protocol::message& will,
-                                                std::string_view topic);
-/// For a message of the HTTP API, of `troupe ctl`, of a source or of a rule.
-std::optional<validation_refusal>
-validate_outside(reactor& on, const protocol::message& message);
 
 } // namespace troupe::actors

@@ -1,6 +1,6 @@
 // What a reactor writes to traces. Nothing here runs while nothing is traced.
 
-#include "actors/shards/reactor.hpp"
+#include "actors/runtime/event_loop.hpp"
 #include "protocol/hash.hpp"
 
 namespace troupe::actors {
@@ -25,34 +25,34 @@ std::uint64_t journey_of(const protocol::message& what,
 
 } // namespace
 
-void reactor::set_traces(std::shared_ptr<const trace_set> to) {
+void event_loop::set_traces(std::shared_ptr<const trace_set> to) {
   traces_ = std::move(to);
-  observers_ = with_traces(observers_, !traces_->empty());
-  note_watchful();
+  set_observers(by_traces, traces_->empty() ? 0 : by_traces);
 }
 
-trace_mask reactor::traces_of(const protocol::message& what) const {
+trace_mask event_loop::traces_of(const protocol::message& what) const {
   auto all = traces_->of_message(what);
   if ((traces_->told() & ~all) != 0)
     all |= shared_.tracer.watched(what.publisher()) & traces_->told();
   return all;
 }
 
-trace_event reactor::trace_line(std::string_view event) const {
-  return {shared_.options.world.wall_ms(), event};
+trace_event event_loop::trace_line(std::string_view event) const {
+  return {shared_.runtime.wall_ms(), event};
 }
 
-trace_event reactor::trace_line(std::string_view event,
-                                const protocol::message& what) const {
+trace_event event_loop::trace_line(std::string_view event,
+                                   const protocol::message& what) const {
   auto line = trace_line(event);
   line.text("journey", hex_of(journey_of(what, shared_.times)))
     .text("topic", what.topic());
   return line;
 }
 
-void reactor::trace_message(std::string_view event,
-                            const protocol::message& what,
-                            shard_position position, std::string_view cause) {
+void event_loop::trace_message(std::string_view event,
+                               const protocol::message& what,
+                               shard::shard_position position,
+                               std::string_view cause) {
   const auto to = traces_of(what);
   if (to == 0)
     return;

@@ -1,6 +1,6 @@
 #include "actors/runtime/hop_clock.hpp"
 
-#include "actors/shards/reactor.hpp"
+#include "actors/runtime/event_loop.hpp"
 #include "shard/command.hpp"
 
 #include <algorithm>

@@ -13,7 +13,7 @@ struct log_entry;
 
 namespace troupe::actors {
 
-class reactor;
+class event_loop;
 
 /// Reads the clock for many messages together: once when a turn begins, when
 /// its batches have left, and after some writes. For the reactor's thread.
@@ -28,7 +28,7 @@ public:
     std::uint8_t part = 0;
   };
 
-  explicit hop_clock(reactor& of) : of_(of) {}
+  explicit hop_clock(event_loop& of) : of_(of) {}
 
   const received& received_in(time_point turn) noexcept {
     if (received_.turn != turn)
@@ -73,7 +73,7 @@ private:
     time_point taken;
     std::uint64_t count;
   };
-  reactor& of_;
+  event_loop& of_;
   std::uint64_t routed_ = 0; ///< in this turn
   received received_{};
   time_point accepted_at_ = time_point::min();

@@ -1,6 +1,6 @@
 #include "actors/runtime/pinned_actor.hpp"
 
-#include "actors/shards/reactor.hpp"
+#include "actors/runtime/event_loop.hpp"
 
 #include <caf/exit_reason.hpp>
 #include <caf/system_messages.hpp>
@@ -18,9 +18,9 @@ caf::mailbox_element* idle() noexcept {
 
 } // namespace
 
-pinned_actor::pinned_actor(caf::actor_config& config, reactor& on)
+pinned_actor::pinned_actor(caf::actor_config& config, event_loop& on)
   : caf::monitorable_actor(config),
-    reactor_(on),
+    loop_(on),
     mail_(idle()) {}
 
 pinned_actor::~pinned_actor() {
@@ -50,7 +50,7 @@ void pinned_actor::enqueue(caf::mailbox_element_ptr mail,
                                         std::memory_order_relaxed));
   if (head == idle()) {
     intrusive_ptr_add_ref_impl(); // the run queue's; `resume`'s caller drops it
-    reactor_.exec_later(this);
+    loop_.exec_later(this);
   }
 }
 
@@ -72,8 +72,8 @@ void pinned_actor::handle_mail() {
     reversed = following;
     ++taken;
   }
-  count(reactor_.numbers().mails, taken);
-  auto& figures = reactor_.numbers().kinds[static_cast<std::size_t>(kind())];
+  count(loop_.numbers().mails, taken);
+  auto& figures = loop_.numbers().kinds[static_cast<std::size_t>(kind())];
   const auto began = std::chrono::steady_clock::now();
   while (oldest != nullptr) {
     auto* following = static_cast<caf::mailbox_element*>(oldest->next);
@@ -90,7 +90,7 @@ void pinned_actor::handle_mail() {
     try {
       receive(mail->content());
     } catch (const std::exception& e) {
-      reactor_.report_crash(*this, e.what());
+      report_crash(e.what());
       quit(caf::exit_reason::unhandled_exception);
     }
   }
@@ -111,6 +111,14 @@ caf::resumable::resume_result pinned_actor::resume(caf::execution_unit*,
   if (mail_.compare_exchange_strong(none, idle(), std::memory_order_acq_rel))
     return awaiting_message;
   return resume_later;
+}
+
+void pinned_actor::report_crash(std::string_view what) {
+  const auto text = "an actor (" + std::string{name()}
+                    + ") ended by an exception: " + std::string{what};
+  loop_.log({log_level::error, "actor.crash", text});
+  if (kind() != actor_kind::other) // All clients need it.
+    loop_.shared().fail(text);
 }
 
 actor_kind pinned_actor::kind() const noexcept { return actor_kind::other; }

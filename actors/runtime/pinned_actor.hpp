@@ -1,12 +1,11 @@
 #pragma once
 // Actors that live on one reactor for all of their life.
 
-#include "actors/routing/messages.hpp"
+#include "actors/runtime/interface.hpp"
 
 #include <caf/actor.hpp>
 #include <caf/actor_config.hpp>
 #include <caf/actor_system.hpp>
-#include <caf/allowed_unsafe_message_type.hpp>
 #include <caf/mailbox_element.hpp>
 #include <caf/make_actor.hpp>
 #include <caf/monitorable_actor.hpp>
@@ -17,11 +16,6 @@
 #include <atomic>
 #include <cstdint>
 #include <utility>
-
-/// Messages never leave the process, so that CAF need not know how to write
-/// them.
-template <troupe::actors::taken_message T>
-struct caf::allowed_unsafe_message_type<T> : std::true_type {};
 
 namespace troupe::actors {
 
@@ -35,7 +29,7 @@ struct typed_handle<interface<Messages...>> {
 template <class Interface>
 using actor_of = typename typed_handle<Interface>::type;
 
-class reactor;
+class event_loop;
 enum class actor_kind : std::uint8_t;
 
 /// A small CAF actor for what exists once per client. It has a handle, can be
@@ -47,7 +41,7 @@ enum class actor_kind : std::uint8_t;
 /// this one a quarter of it.
 class pinned_actor : public caf::monitorable_actor, public caf::resumable {
 public:
-  pinned_actor(caf::actor_config& config, reactor& on);
+  pinned_actor(caf::actor_config& config, event_loop& on);
   ~pinned_actor() override;
 
   using actor_handle = caf::actor;
@@ -64,7 +58,7 @@ public:
   /// queue. On the reactor's thread, outside of this actor's methods.
   void handle_mail();
 
-  reactor& here() const noexcept { return reactor_; }
+  event_loop& loop() const noexcept { return loop_; }
 
   /// Ends the actor: mail that is still to come is dropped. The memory goes
   /// with the last handle, so the caller's frame may still use it if it holds
@@ -76,23 +70,34 @@ public:
   virtual actor_kind kind() const noexcept;
 
 protected:
+  /// Logs an exception. If all clients need this actor, the process ends.
+  void report_crash(std::string_view what);
   /// One message, on the reactor's thread. An exception ends this actor, see
-  /// `reactor::report_crash`. By default an actor takes exit messages and no
+  /// `report_crash`. By default an actor takes exit messages and no
   /// others.
   virtual void receive(caf::type_erased_tuple&) {}
   /// Called once when the actor ends, whatever the cause.
   virtual void on_end() {}
 
 private:
-  reactor& reactor_;
+  event_loop& loop_;
   /// Mail in reverse order; `idle` when nobody has scheduled the actor.
   std::atomic<caf::mailbox_element*> mail_;
   bool ended_ = false;
 };
 
+/// A pinned actor of the layer that knows its reactor as a `Reactor`.
+template <class Reactor>
+class pinned_on : public pinned_actor {
+public:
+  pinned_on(caf::actor_config& config, Reactor& on)
+    : pinned_actor(config, on) {}
+  Reactor& here() const noexcept { return static_cast<Reactor&>(loop()); }
+};
+
 /// A pinned actor that takes the messages of an `interface`: `Self::handle` is
 /// called with each. `Base` is `pinned_actor` or derived from it.
-template <class Self, class Interface, class Base = pinned_actor>
+template <class Self, class Interface, class Base>
 class typed_pinned_actor;
 
 template <class Self, class Base, class... Messages>

@@ -1,10 +1,10 @@
 #include "actors/shards/due_wills.hpp"
 
+#include "actors/clients/events/client_origins.hpp"
 #include "actors/clients/events/hook_events.hpp"
 #include "actors/clients/events/presence_reports.hpp"
 #include "actors/hooks/hooked_message.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
-#include "actors/rules/validations.hpp"
 #include "actors/shards/effect_output.hpp"
 #include "protocol/origin.hpp"
 #include "protocol/requested_will.hpp"

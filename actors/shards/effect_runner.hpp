@@ -1,6 +1,7 @@
 #pragma once
 // Carries out the effects of a shard's state machine.
 
+#include "actors/options/mqtt_options.hpp"
 #include "actors/shards/effect_output.hpp"
 #include "actors/shards/forwarder.hpp"
 #include "actors/shards/proposer.hpp"

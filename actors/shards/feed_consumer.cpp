@@ -1,5 +1,6 @@
 #include "actors/shards/feed_consumer.hpp"
 
+#include "actors/clients/events/client_origins.hpp"
 #include "actors/clients/events/event_reports.hpp"
 #include "actors/clients/events/presence_reports.hpp"
 #include "actors/clients/groups/group_lines.hpp"

@@ -7,6 +7,7 @@
 #include "actors/feed/held_leases.hpp"
 #include "actors/feed/open_queries.hpp"
 #include "actors/feed/repetition_filter.hpp"
+#include "actors/routing/shard_queries.hpp"
 #include "actors/shards/connack_barrier.hpp"
 #include "actors/shards/departed_clients.hpp"
 #include "actors/shards/early_claim_sender.hpp"
@@ -22,13 +23,6 @@
 #include <utility>
 
 namespace troupe::actors {
-
-/// Identifies the oldest entry and the oldest read for which a node waits in a
-/// shard. 0: there is none.
-struct queue_heads {
-  std::uint64_t entry = 0;
-  std::uint64_t read = 0;
-};
 
 /// Delivers the feed's items to this node's clients, and tells the proposer
 /// what has become of its entries. It needs no replica.

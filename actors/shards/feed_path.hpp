@@ -15,8 +15,8 @@ namespace troupe::actors {
 class feed_path final : public shard_path {
 public:
   /// `shard_feed` describes `owner` and `advance`.
-  feed_path(pinned_actor& owner, shard_access& access, proposer& proposals,
-            std::function<void()> advance)
+  feed_path(pinned_on<reactor>& owner, shard_access& access,
+            proposer& proposals, std::function<void()> advance)
     : access_(access),
       proposer_(proposals),
       consumer_(access, proposals),

@@ -186,9 +186,10 @@ void note_split_in_format(const std::filesystem::path& directory,
 
 node_storage::node_storage(const storage_options& options,
                            const environment& world, std::size_t shards)
-  : options_((storage::require_format(options.directory,
-                                      static_cast<std::uint32_t>(shards)),
-              options)),
+  : disk_status((storage::require_format(options.directory,
+                                         static_cast<std::uint32_t>(shards)),
+                 options),
+                shards_after_split(shards)),
     stepped_(static_cast<bool>(world.drive)),
     trims_(!world.make_log),
     env_(storage::unlock_directory(options.directory, options.keys),
@@ -200,7 +201,6 @@ node_storage::node_storage(const storage_options& options,
                     [this](std::string_view what) { write_failed(what); })),
     clock_(agreed(read_clock(state_, log_, shards, options, world), world)),
     times_(shard::time_base::going_on(world.now(), clock_)),
-    shares_(shards_after_split(shards), options.shares),
     early_(shards, options.flush_bytes, options.tail_bytes),
     outdated_bytes_(shards_after_split(shards)),
     unreadable_(shards_after_split(shards)) {
@@ -243,7 +243,7 @@ void node_storage::erase_rows(std::uint16_t shard, std::function<void()> done) {
 
 void node_storage::start(shared_state& shared) {
   shared_ = &shared;
-  shared.storage = this;
+  shared.disk = shared.storage = this;
   check_clock();
   log_.start([this](std::span<const storage::appended> group) { told(group); });
   state_.start([this](std::uint16_t shard, std::uint64_t applied) {
@@ -318,10 +318,10 @@ void node_storage::sweep_soon() {
     });
 }
 
-bool node_storage::has_full_filters() const noexcept {
+bool node_storage::enforces_quotas() const noexcept {
   // A full disk leaves no room to share, and refuses all messages. Suspended
   // replicas do not know the backlogs.
-  return shares_.has_full() && quota_space() == storage::space_level::low
+  return quota_space() == storage::space_level::low
          && !shared_->replicas_suspended.load();
 }
 

@@ -2,8 +2,7 @@
 // The databases of a node, and the way back from the disk to its shards.
 
 #include "actors/options/node_options.hpp"
-#include "actors/quotas/backlog_shares.hpp"
-#include "actors/quotas/reply_reserve.hpp"
+#include "actors/quotas/disk_status.hpp"
 #include "actors/shards/early_flushes.hpp"
 #include "actors/shards/replica_checksums.hpp"
 #include "shard/log/local_log.hpp"
@@ -38,7 +37,7 @@ void note_split_in_format(const std::filesystem::path& directory,
 /// Opened before the reactors run, closed after them. It reads on the caller's
 /// thread. Writes of shards go to its own threads, and the results to the
 /// shards' reactors.
-class node_storage {
+class node_storage final : public disk_status {
 public:
   /// @throws storage::storage_error, cluster::record_error
   node_storage(const storage_options& options, const environment& world,
@@ -48,7 +47,6 @@ public:
   storage::state_store& state() noexcept { return state_; }
   const shard::time_base& times() const noexcept { return times_; }
   const shard::clock_at_start& clock() const noexcept { return clock_; }
-  const storage_options& options() const noexcept { return options_; }
   /// Other files for the databases must be written through this `Env` too.
   rocksdb::Env* env() const noexcept { return env_.get(); }
 
@@ -82,14 +80,11 @@ public:
   }
   /// The bytes that are free until that space counts as full.
   std::uint64_t quota_bytes() const noexcept;
-  /// The free bytes of the disk that will stop the writes first.
-  std::uint64_t limiting_free_bytes() const noexcept;
+  std::uint64_t limiting_free_bytes() const noexcept override;
   /// A cluster node calls this once a second.
   void set_cluster_space(std::uint64_t quorum_free,
                          std::uint64_t limiting_free);
-  /// Whether this node finds a filter over its quota.
-  bool has_full_filters() const noexcept;
-  /// Those filters of one shard, ascending.
+  /// The filters of one shard that are over their quota, ascending.
   std::vector<std::uint32_t> full_filters(std::uint16_t shard) const;
 
   /// Sets by how many bytes the replica's backlog exceeds its leader's.
@@ -105,13 +100,8 @@ public:
   }
   /// Whether `storage_options::on_out_of_space` was called. Any thread.
   bool ran_out_of_space() const noexcept { return out_of_space_.load(); }
-  /// Whether `limit` bytes of rows wait for the state database. In a cluster, a
-  /// disk that hangs does not count, because the other nodes go on without it.
-  /// Any thread.
-  bool is_behind(std::uint64_t limit, shard::time_point now) const noexcept;
-  /// Who has too much of a disk that is getting full.
-  backlog_shares& shares() noexcept { return shares_; }
-  reply_reserve& replies() noexcept { return replies_; }
+  bool is_behind(std::uint64_t limit,
+                 shard::time_point now) const noexcept override;
   early_flushes& early() noexcept { return early_; }
   replica_checksums& checksums() noexcept { return checksums_; }
   /// Has `what` read on a thread of its own; the shard's actor gets the answer
@@ -131,8 +121,7 @@ public:
   // See `storage::reader`. Any thread.
   std::uint64_t rows_examined_for_log() const noexcept;
   std::uint64_t rows_examined_beside_log() const noexcept;
-  /// The working time of the thread that answers the shard's `read`s.
-  std::uint64_t reading_ns(std::uint16_t shard) const noexcept;
+  std::uint64_t reading_ns(std::uint16_t shard) const noexcept override;
   /// Ends the node, as the disk cannot be read or written. Any thread.
   void fail(std::string_view what) const;
   /// Likewise, but the node may repair itself if `cause` is damage.
@@ -174,6 +163,7 @@ public:
   void stop();
 
 private:
+  bool enforces_quotas() const noexcept override;
   void told(std::span<const storage::appended> group);
   void check_clock();
   void space_changed(storage::space_level level, std::uint64_t free);
@@ -187,7 +177,6 @@ private:
                  std::span<const std::function<void()>> parts);
   static void return_memory();
 
-  storage_options options_;
   bool stepped_;
   bool trims_; ///< the log itself: nobody else needs it
   shared_state* shared_ = nullptr;
@@ -202,9 +191,7 @@ private:
   storage::reader for_cleaning_;
   storage::reader for_searches_;
   storage::reader for_nodes_; ///< what other nodes need, and bring
-  backlog_shares shares_;
   early_flushes early_;
-  reply_reserve replies_{options_.shares.reply_reserve_bytes};
   std::vector<std::atomic<std::int64_t>> outdated_bytes_; ///< by shard
   std::vector<std::atomic<bool>> unreadable_;             ///< by shard
   std::atomic<bool> is_stalled_{false};

@@ -27,7 +27,7 @@ struct delayed_call final : net::timing_wheel::timer {
 };
 
 /// Runs `f` after `delay`, unless `actor` has ended by then.
-void call_after(pinned_actor& actor, std::chrono::milliseconds delay,
+void call_after(pinned_on<reactor>& actor, std::chrono::milliseconds delay,
                 std::function<void()> f) {
   auto* call = new delayed_call;
   call->what = [&actor, alive = caf::strong_actor_ptr{actor.ctrl()},

@@ -29,7 +29,8 @@ class shard_feed;
 /// answers. Where the node stores the shard, it also has a `replica_driver`. In
 /// a cluster, a replica may come and go while the node runs.
 class shard_actor final
-  : public typed_pinned_actor<shard_actor, shard_interface> {
+  : public typed_pinned_actor<shard_actor, shard_interface,
+                              pinned_on<reactor>> {
 public:
   shard_actor(caf::actor_config& config, reactor& on, std::uint16_t shard);
   ~shard_actor() override;

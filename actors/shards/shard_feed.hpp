@@ -31,8 +31,8 @@ class shard_feed {
 public:
   /// @param owner    contains the feed, and is kept alive while it has work.
   /// @param advance  lets the shard apply and propose what has become possible.
-  shard_feed(pinned_actor& owner, shard_access& access, feed_consumer& consumer,
-             std::function<void()> advance)
+  shard_feed(pinned_on<reactor>& owner, shard_access& access,
+             feed_consumer& consumer, std::function<void()> advance)
     : owner_(owner),
       access_(access),
       consumer_(consumer),
@@ -95,7 +95,7 @@ private:
   bool pass_frames();
   void send(feed_packet&& packet);
 
-  pinned_actor& owner_;
+  pinned_on<reactor>& owner_;
   shard_access& access_;
   feed_source* source_ = nullptr;
   feed_consumer& consumer_;

@@ -28,7 +28,7 @@ shard::shard_options options_of(const shard_access& access) {
   // For entries that were written before they had their limits with them.
   options.retain = limits.retain_available && limits.retainer_enable;
   options.retained_payload_max = limits.retainer_max_payload_size;
-  options.has_disk = at.keeps_on_disk();
+  options.has_disk = at.shared().options.storage.has_value();
   options.stored_bytes_max = limits.stored_bytes_max;
   if (options.has_disk) {
     options.stored_age_max = limits.stored_age_max;

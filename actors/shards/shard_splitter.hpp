@@ -14,7 +14,8 @@ namespace troupe::actors {
 class shard_splitter {
 public:
   /// @param owner  contains the splitter, and is kept alive while it works.
-  shard_splitter(pinned_actor& owner, shard_replica& replica, flusher& rows)
+  shard_splitter(pinned_on<reactor>& owner, shard_replica& replica,
+                 flusher& rows)
     : owner_(owner),
       replica_(replica),
       flusher_(rows) {}
@@ -25,7 +26,7 @@ public:
   bool is_active() const noexcept { return is_active_; }
 
 private:
-  pinned_actor& owner_;
+  pinned_on<reactor>& owner_;
   shard_replica& replica_;
   flusher& flusher_;
   bool is_active_ = false;

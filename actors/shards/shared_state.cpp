@@ -1,65 +1,74 @@
 #include "actors/shards/shared_state.hpp"
 
-#include "actors/clients/groups/suspect_table.hpp"
-#include "actors/devices/device_hub.hpp"
+#include "actors/clients/login/connect_queue.hpp"
 #include "actors/feed/late_nodes.hpp"
-#include "actors/operations/idle_reaper.hpp"
+#include "actors/routing/shard_queries.hpp"
+#include "actors/shards/feed_consumer.hpp"
+#include "actors/shards/proposal_pacer.hpp"
 #include "actors/shards/reactor.hpp"
+#include "actors/shards/shard_actor.hpp"
+#include "actors/shards/split/held_work.hpp"
 #include "actors/shards/split/node_switch.hpp"
-#include "actors/streams/stream_budget.hpp"
 
 namespace troupe::actors {
 
+namespace {
+
+class actor_port final : public shard_port {
+public:
+  explicit actor_port(shared_state& node) : node_(node) {}
+
+  void ask(std::uint16_t shard, shard_query query, const query_options& options,
+           query_callback done) override {
+    auto* const actor = node_.shard_actors[shard];
+    auto run = [actor, options,
+                query = std::move(query)](query_callback reply) mutable {
+      actor->ask(std::move(query), options.wanted, options.timeout,
+                 std::move(reply));
+    };
+    actor->here().post([this, actor, is_only = node_.shard_count() == 1,
+                        run = std::move(run),
+                        done = std::move(done)]() mutable {
+      if (is_only && !node_.splitting->begin_query())
+        done(nullptr); // Its data may have moved.
+      else if (is_only)
+        run([this, tell = std::move(done)](shard_answer_ptr answer) {
+          node_.splitting->end_query();
+          tell(std::move(answer));
+        });
+      else if (auto* const held = actor->held())
+        held->add([run, done]() mutable { run(std::move(done)); });
+      else
+        run(std::move(done));
+    });
+  }
+
+  void read_heads(std::uint16_t shard,
+                  std::function<void(queue_heads)> done) override {
+    auto* const actor = node_.shard_actors[shard];
+    actor->here().post([actor, done = std::move(done)] {
+      if (!actor->ended())
+        done(actor->consumer().heads());
+    });
+  }
+
+private:
+  shared_state& node_;
+};
+
+} // namespace
+
 shared_state::shared_state(caf::actor_system& actors,
                            const node_options& settings, log_sink sink)
-  : system(actors),
-    options(settings),
-    log(std::move(sink)),
-    graveyard(settings.actors.reactors,
-              [this] {
-                for (auto& x : reactors)
-                  x->wake();
-              }),
-    index(settings.actors.reactors, graveyard, settings.world.random()),
+  : client_shared(actors, settings, std::move(sink)),
     splitting(std::make_unique<node_switch>(*this)),
-    credits(settings.actors.reactors),
-    route_seed(clustered() ? settings.world.random() : 0),
-    retained_in_shard(layout.capacity()),
-    event_groups(layout.capacity()),
     late(std::make_unique<late_nodes>()),
-    admission(settings.admission, this),
-    tracer({settings.trace_directory},
-           [this](const std::shared_ptr<const trace_set>& now) {
-             for (auto& x : reactors)
-               x->post([on = x.get(), now] { on->set_traces(now); });
-           }),
-    stream_memory(std::make_shared<stream_budget>(settings.stream_read_bytes)),
-    suspects(std::make_unique<suspect_table>()),
-    devices(std::make_unique<device_hub>(settings.device_limits)),
-    reaper(std::make_unique<idle_reaper>(*this)) {
-  commit_times = decltype(commit_times)(layout.capacity());
-  shards.reserve(layout.capacity());
+    own_port_(std::make_unique<actor_port>(*this)) {
   shard_actors.reserve(layout.capacity());
-  devices->explicit_head_office =
-    settings.access && settings.access->explicit_head_office;
+  port = own_port_.get();
 }
 
 shared_state::~shared_state() = default;
-
-void shared_state::stamp(protocol::message_options& made,
-                         shard::time_point steady) const noexcept {
-  const auto exact = message_clock.at(steady);
-  made.received_at = as_stored(exact);
-  if (made.received_part != 0)
-    made.received_part = protocol::message::part_of(exact, made.received_at);
-  made.received_fraction = std::chrono::duration_cast<protocol::time_fraction>(
-    exact - made.received_at);
-}
-
-void shared_state::fail(std::string_view what) {
-  if (options.on_failure)
-    options.on_failure(what);
-}
 
 void shared_state::given_up() {
   // A withdrawn node is told again when it returns, and restarts then.
@@ -78,9 +87,12 @@ void shared_state::supersede() {
   withdrawn.store(true);
 }
 
-void shared_state::end_clients(const kick& by) {
-  for (const auto& x : reactors)
-    x->post([on = &*x, by] { on->clients().send_to_all(by); });
+void reactor::begin_switch() {
+  switched_until_ = shard::never;
+  outboxes().grow(dials().shards);
+  pacer().grow(dials().shards);
+  parts_.catch_ups->grow(dials().shards);
+  connects().grow(dials().shards);
 }
 
 } // namespace troupe::actors

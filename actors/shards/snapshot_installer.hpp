@@ -23,8 +23,8 @@ public:
   using installed = std::function<void()>;
 
   /// @param owner  contains the installer, and is kept alive while it works.
-  snapshot_installer(pinned_actor& owner, shard_replica& replica, flusher& rows,
-                     shard::shard_effects& effects)
+  snapshot_installer(pinned_on<reactor>& owner, shard_replica& replica,
+                     flusher& rows, shard::shard_effects& effects)
     : owner_(owner),
       replica_(replica),
       flusher_(rows),
@@ -56,7 +56,7 @@ private:
   void load_new_state();
   void finish(std::unique_ptr<shard::shard_state_machine> state);
 
-  pinned_actor& owner_;
+  pinned_on<reactor>& owner_;
   shard_replica& replica_;
   flusher& flusher_;
   shard::shard_effects& effects_;

@@ -1,9 +1,8 @@
 #include "actors/streams/stream_catalog.hpp"
 
 #include "actors/routing/origins.hpp"
-#include "actors/shards/reactor.hpp"
+#include "actors/routing/routing_reactor.hpp"
 #include "actors/streams/stream_merger.hpp"
-#include "shard/streams/stream_codec.hpp"
 #include "shard/streams/stream_rollbacks.hpp"
 
 #include <algorithm>
@@ -12,7 +11,7 @@ namespace troupe::actors {
 
 namespace {
 
-shard::stream_rollbacks read_stream_rollbacks(const shared_state& node) {
+shard::stream_rollbacks read_stream_rollbacks(const routing_shared& node) {
   const auto stored = node.records.find(shard::stream_rollbacks::record_key);
   return shard::stream_rollbacks{stored ? stored->value : std::string{}};
 }
@@ -41,26 +40,12 @@ bool stream_catalog::matches(std::string_view topic) const {
   return !found.empty();
 }
 
-void follow_streams(shared_state& node) {
-  node.records.watch(
-    std::string{shard::streams_record},
-    [&node](const std::string& key, const shard::shared_record* now) {
-      if (key != shard::streams_record)
-        return;
-      std::shared_ptr<const stream_catalog> catalog;
-      if (now != nullptr)
-        catalog = std::make_shared<const stream_catalog>(
-          shard::decode_stream_list(now->value));
-      for (const auto& one : node.reactors)
-        one->post([on = one.get(), catalog] { on->set_streams(catalog); });
-    });
-}
-
-std::uint64_t latest_stream_rollback(const shared_state& node) {
+std::uint64_t latest_stream_rollback(const routing_shared& node) {
   return read_stream_rollbacks(node).latest();
 }
 
-void follow_stream_rollbacks(const shared_state& node, stream_cursor& cursor) {
+void follow_stream_rollbacks(const routing_shared& node,
+                             stream_cursor& cursor) {
   const auto rollbacks = read_stream_rollbacks(node);
   const auto position_max = rollbacks.position_max(cursor.rollback);
   for (auto& position : cursor.positions)
@@ -68,7 +53,7 @@ void follow_stream_rollbacks(const shared_state& node, stream_cursor& cursor) {
   cursor.rollback = rollbacks.latest();
 }
 
-stream_merger make_stream_merger(const shared_state& node,
+stream_merger make_stream_merger(const routing_shared& node,
                                  shard::stream_selection selection,
                                  stream_cursor cursor) {
   const auto& keys = node.layout.map().keys;

@@ -8,7 +8,7 @@
 namespace troupe::actors {
 
 class stream_merger;
-struct shared_state;
+struct routing_shared;
 struct stream_cursor;
 
 /// It is made once for each change, and then read by all reactors.
@@ -27,17 +27,13 @@ private:
   shard::filter_set filters_;
 };
 
-/// Keeps each reactor's catalog equal to the cluster metadata. Call it once,
-/// before the node starts.
-void follow_streams(shared_state& node);
-
 /// The `stream_cursor::rollback` of a reader that begins now.
-std::uint64_t latest_stream_rollback(const shared_state& node);
+std::uint64_t latest_stream_rollback(const routing_shared& node);
 /// Moves a cursor from before a restore or recovery back to the end of the
 /// messages that have survived, so that it skips no new one.
-void follow_stream_rollbacks(const shared_state& node, stream_cursor& cursor);
+void follow_stream_rollbacks(const routing_shared& node, stream_cursor& cursor);
 /// Its reader follows the topics that a restore or a split has moved.
-stream_merger make_stream_merger(const shared_state& node,
+stream_merger make_stream_merger(const routing_shared& node,
                                  shard::stream_selection selection,
                                  stream_cursor cursor);
 
@@ -45,7 +41,7 @@ stream_merger make_stream_merger(const shared_state& node,
 /// the cluster metadata. Not thread-safe.
 class stream_clock {
 public:
-  explicit stream_clock(const shared_state& node) : node_(&node) {}
+  explicit stream_clock(const routing_shared& node) : node_(&node) {}
 
   std::uint64_t time_of(std::uint64_t position) const;
   /// The last position before this time, but at least 1.
@@ -54,7 +50,7 @@ public:
 private:
   void read_history() const;
 
-  const shared_state* node_;
+  const routing_shared* node_;
   mutable shard::clock_history history_{{}};
   mutable std::uint64_t known_before_ =
     0; ///< Later positions may have new steps.

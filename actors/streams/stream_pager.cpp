@@ -1,15 +1,15 @@
 #include "actors/streams/stream_pager.hpp"
 
 #include "actors/routing/metadata/cluster_versions.hpp"
+#include "actors/routing/routing_reactor.hpp"
 #include "actors/routing/shard_queries.hpp"
-#include "actors/shards/reactor.hpp"
 
 #include <algorithm>
 #include <utility>
 
 namespace troupe::actors {
 
-void ask_shard_from(reactor& on, std::uint16_t shard, shard_query query,
+void ask_shard_from(routing_reactor& on, std::uint16_t shard, shard_query query,
                     freshness wanted, query_callback done) {
   ask_shard(on.shared(), shard, std::move(query), {wanted},
             [&on, tell = std::move(done)](shard_answer_ptr answer) {
@@ -17,10 +17,11 @@ void ask_shard_from(reactor& on, std::uint16_t shard, shard_query query,
             });
 }
 
-stream_pager::stream_pager(reactor& on)
+stream_pager::stream_pager(routing_reactor& on,
+                           const std::shared_ptr<stream_budget>& budget)
   : reactor_(on),
-    budget_(*on.shared().stream_memory),
-    account_(std::make_shared<stream_account>(on.shared().stream_memory)) {}
+    budget_(*budget),
+    account_(std::make_shared<stream_account>(budget)) {}
 
 void stream_pager::read(std::uint16_t shard, page_request&& one) {
   shards_.resize(reactor_.dials().shards);

@@ -13,11 +13,11 @@
 
 namespace troupe::actors {
 
-class reactor;
+class routing_reactor;
 
 /// Like `ask_shard`, but it calls `done` on the reactor `on`, and never at
 /// once.
-void ask_shard_from(reactor& on, std::uint16_t shard, shard_query query,
+void ask_shard_from(routing_reactor& on, std::uint16_t shard, shard_query query,
                     freshness wanted, query_callback done);
 
 /// Passes requests for pages to the shards in their order, while the
@@ -34,7 +34,8 @@ public:
   /// @returns whether the reader still has pages.
   using review = std::function<bool(bool is_short)>;
 
-  explicit stream_pager(reactor& on);
+  stream_pager(routing_reactor& on,
+               const std::shared_ptr<stream_budget>& budget);
   ~stream_pager() override = default;
 
   const std::shared_ptr<stream_account>& account() const noexcept {
@@ -60,7 +61,7 @@ private:
   void arm();
   void on_timer() override;
 
-  reactor& reactor_;
+  routing_reactor& reactor_;
   const stream_budget& budget_;
   std::shared_ptr<stream_account> account_;
   std::deque<shard_reads> shards_; ///< It grows while reads point into it.

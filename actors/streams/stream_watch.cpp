@@ -1,13 +1,16 @@
 #include "actors/streams/stream_watch.hpp"
 
-#include "actors/shards/reactor.hpp"
+#include "actors/routing/routing_reactor.hpp"
 
 #include <algorithm>
 #include <utility>
 
 namespace troupe::actors {
 
-stream_watch::stream_watch(reactor& on) : reactor_(on), pager_(on) {}
+stream_watch::stream_watch(routing_reactor& on,
+                           const std::shared_ptr<stream_budget>& budget)
+  : reactor_(on),
+    pager_(on, budget) {}
 
 void stream_watch::add(std::uint16_t shard, std::uint64_t stream,
                        stream_tail::waiter&& one) {

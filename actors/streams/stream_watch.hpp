@@ -13,7 +13,8 @@ namespace troupe::actors {
 /// many they are. Belongs to its reactor.
 class stream_watch final : private net::timing_wheel::timer {
 public:
-  explicit stream_watch(reactor& on);
+  stream_watch(routing_reactor& on,
+               const std::shared_ptr<stream_budget>& budget);
   ~stream_watch() override = default;
 
   stream_pager& pager() noexcept { return pager_; }
@@ -37,7 +38,7 @@ private:
   /// Reads the topics up to at least the position `last`.
   void scan(std::uint16_t shard, std::uint64_t stream, std::uint64_t last);
 
-  reactor& reactor_;
+  routing_reactor& reactor_;
   stream_pager pager_;
   std::deque<watched_shard> shards_; ///< It grows while scans point into it.
 };

@@ -36,7 +36,7 @@ api_services::api_services(boost::asio::io_context& context,
 
 void api_services::start(const actors::mqtt_options& mqtt) {
   publisher.emplace(io, runner.node(), mqtt);
-  door.emplace(runner.node(), channel);
+  door.emplace(runner.node().shared(), channel);
   devices.emplace(io, runner.node(), *door, *publisher);
   consumers.emplace(io, runner.node(), *door, consumer_max_deliveries,
                     [this](std::span<const rules::sinks::dead_letter> letters) {

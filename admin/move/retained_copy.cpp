@@ -133,13 +133,14 @@ private:
     std::vector<actors::shard_request> requests;
     requests.reserve(held_.size());
     for (const auto& one : held_)
-      requests.push_back(
-        {0, [message = one.second](actors::reactor& on, shard::client_ref who) {
-           on.outboxes().to_shard(on.shard_of_topic(message->topic()),
-                                  shard::publish_command{.message = message,
-                                                         .publisher = who,
-                                                         .is_seed = true});
-         }});
+      requests.push_back({0, [message = one.second](actors::routing_reactor& on,
+                                                    shard::client_ref who) {
+                            on.outboxes().to_shard(
+                              on.shard_of_topic(message->topic()),
+                              shard::publish_command{.message = message,
+                                                     .publisher = who,
+                                                     .is_seed = true});
+                          }});
     const auto answers = actors::send_requests(
       node_, std::move(requests),
       actors::wait_limit::or_shutdown(actors::operations::patience));

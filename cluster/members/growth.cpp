@@ -1,7 +1,7 @@
 #include "cluster/members/growth.hpp"
 
 #include "actors/node.hpp"
-#include "actors/routing/metadata/cluster_versions.hpp"
+#include "actors/operations/version_steps.hpp"
 #include "actors/shards/node_storage.hpp"
 #include "shard/log/raft_records.hpp"
 #include "shard/state/row_codec.hpp"

@@ -136,7 +136,7 @@ std::vector<shard_port::page> node_port::read(const std::string& holder,
   reads.reserve(from.size());
   for (const auto at : from)
     reads.push_back({at.shard % node_.shared().reactors.size(),
-                     [=](reactor& on, shard::client_ref who) {
+                     [=](actors::routing_reactor& on, shard::client_ref who) {
                        on.outboxes().to_shard(
                          at.shard,
                          shard::fetch_read{holder, who, at.after, limit});

@@ -33,8 +33,8 @@ std::filesystem::path parent_of(const std::filesystem::path& path) {
 
 bool share_a_disk(const std::filesystem::path& a,
                   const std::filesystem::path& b) {
-  struct stat first {};
-  struct stat second {};
+  struct stat first{};
+  struct stat second{};
   return ::stat(a.c_str(), &first) == 0 && ::stat(b.c_str(), &second) == 0
          && first.st_dev == second.st_dev;
 }
@@ -91,7 +91,7 @@ base::result<void> backup_job::check_space(std::uint64_t bytes) const {
   const auto parent = parent_of(directory_);
   const std::uint64_t margin =
     share_a_disk(parent, data.directory) ? 2 * data.full_space : 0;
-  struct statvfs disk {};
+  struct statvfs disk{};
   if (::statvfs(parent.c_str(), &disk) != 0)
     return {}; // Writing reports what is wrong.
   const std::uint64_t available = disk.f_bavail * disk.f_frsize;
@@ -135,7 +135,7 @@ base::result<void> backup_job::prepare(bool checks_space) {
   }
   if (!manifest_.has_row_files)
     return {};
-  cut_.emplace(node_, [this] {
+  cut_.emplace(node_.shared(), [this] {
     std::this_thread::sleep_for(std::chrono::microseconds{500});
     return static_cast<bool>(check_wanted());
   });

@@ -1,6 +1,7 @@
 #include "server/upgrade/data_version.hpp"
 
 #include "actors/node.hpp"
+#include "actors/operations/version_steps.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "server/monitoring/log.hpp"
 #include "storage/data_format.hpp"

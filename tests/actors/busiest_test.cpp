@@ -67,10 +67,10 @@ BOOST_AUTO_TEST_CASE(names_of_one_frequency_leave_room_for_new_ones) {
 }
 
 BOOST_AUTO_TEST_CASE(an_inquiry_gets_answers_until_it_wants_no_more) {
-  actors::operator_questions open;
+  actors::operator_questions open{{.reactor = 3}};
   int answers = 0;
-  const auto who = open.add(
-    {.reactor = 3}, [&](actors::client_event&) { return ++answers < 2; });
+  const auto who =
+    open.add([&](actors::client_event&) { return ++answers < 2; });
   BOOST_TEST(actors::operator_questions::is_one(who));
   BOOST_TEST(who.reactor == 3U);
   BOOST_TEST(!actors::operator_questions::is_one({7, 1, 0}));
@@ -81,7 +81,7 @@ BOOST_AUTO_TEST_CASE(an_inquiry_gets_answers_until_it_wants_no_more) {
   open.handle(who, event); // too late
   BOOST_TEST(answers == 2);
   BOOST_TEST(open.size() == 0U);
-  const auto other = open.add({}, [](actors::client_event&) { return true; });
+  const auto other = open.add([](actors::client_event&) { return true; });
   BOOST_TEST((other != who));
   open.remove(other);
   BOOST_TEST(open.size() == 0U);

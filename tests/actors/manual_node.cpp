@@ -66,7 +66,7 @@ manual_node::manual_node(const actors::node_options& options)
   }
   for (auto& x : parts_->reactors()) {
     x->turn(parts_->now);
-    x->start_housekeeping();
+    x->housekeeping().start();
   }
   auto& first = *parts_->reactors().front();
   first.shared().has_started.store(true); // as `node::start` does

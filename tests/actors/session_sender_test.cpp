@@ -133,8 +133,10 @@ struct sending_rig {
     if (reason == send_reason::quota)
       for (const auto identifier : std::exchange(window, {}))
         acknowledge(identifier);
-    sender.handle(send_table[static_cast<std::size_t>(reason)].ended_by,
-                  delivery);
+    if (reason == send_reason::acl)
+      sender.handle(send_event::acl_answered, delivery);
+    if (reason == send_reason::bundle)
+      sender.handle(send_event::bundle_sent, delivery);
   }
   bool should_hold(copy_kind kind, qos level) const {
     return std::ranges::any_of(send_table, [&](const send_row& row) {

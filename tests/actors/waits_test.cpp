@@ -73,7 +73,7 @@ BOOST_FIXTURE_TEST_CASE(only_a_call_on_one_reactor_throws, running_node) {
 
 BOOST_FIXTURE_TEST_CASE(an_unanswered_request_ends_unless_it_outlasts_the_wait,
                         running_node) {
-  const auto nothing = [](actors::reactor&, shard::client_ref) {};
+  const auto nothing = [](actors::routing_reactor&, shard::client_ref) {};
   for (const bool outlasts : {false, true}) {
     const auto answers =
       send_requests(shared, {{1, nothing, {}, outlasts}}, {1ms});

@@ -3,6 +3,7 @@
 #include "actors/clients/connection/connection.hpp"
 #include "actors/clients/groups/poison_watch.hpp"
 #include "actors/clients/groups/suspect_table.hpp"
+#include "actors/operations/version_steps.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/shards/shard_actor.hpp"
 #include "storage/data_format.hpp"

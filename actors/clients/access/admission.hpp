@@ -1,6 +1,7 @@
 #pragma once
 // Who is kept out: bans, wrong passwords, clients that come and go.
 
+#include "actors/options/access_control.hpp"
 #include "actors/tenants/refused_accounts.hpp"
 #include "auth/ban_list.hpp"
 #include "auth/flapping.hpp"
@@ -19,13 +20,7 @@
 namespace troupe::actors {
 
 class known_logins;
-struct shared_state;
-
-struct admission_options {
-  auth::guard_options guard;
-  auth::flapping_detector::options flapping;
-  auth::ban_table::options bans;
-};
+struct routing_shared;
 
 /// Counts for the whole node and knows all bans. Thread-safe; asked once per
 /// connection, never per packet.
@@ -39,7 +34,7 @@ public:
 
   /// @param node  null: only this object remembers the logins.
   explicit admission(const admission_options& how,
-                     shared_state* node = nullptr);
+                     routing_shared* node = nullptr);
   ~admission();
 
   void set_options(const admission_options& how);

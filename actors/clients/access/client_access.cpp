@@ -3,12 +3,12 @@
 #include "actors/clients/access/client_certificates.hpp"
 #include "actors/clients/access/client_rewrites.hpp"
 #include "actors/clients/client_events.hpp"
+#include "actors/clients/client_reactor.hpp"
 #include "actors/clients/connection/inside_door.hpp"
 #include "actors/clients/login/guarded_names.hpp"
 #include "actors/clients/session/auto_subscriptions.hpp"
 #include "actors/devices/device_hub.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
-#include "actors/shards/reactor.hpp"
 #include "auth/lockout_name.hpp"
 #include "devices/renewal.hpp"
 #include "devices/topics.hpp"
@@ -80,16 +80,16 @@ bool is_guarded_sys(const client_view& client, const auth::request& what) {
 }
 
 /// A lookup of a device waits while the shard is split, which is no failure.
-std::chrono::milliseconds answer_timeout(reactor& on) {
+std::chrono::milliseconds answer_timeout(client_reactor& on) {
   return on.access().authentication_timeout
          + std::chrono::minutes{on.shared().layout.is_splitting() ? 1 : 0};
 }
 
 } // namespace
 
-permissions& client_access::ensure_permissions(const reactor& on) {
+permissions& client_access::ensure_permissions(const client_reactor& on) {
   if (!permissions_)
-    permissions_ = std::make_unique<permissions>(on.access_cache());
+    permissions_ = std::make_unique<permissions>(on.checks().cache());
   return *permissions_;
 }
 
@@ -158,7 +158,7 @@ void client_access::note_denial(const client_view& client,
   ensure_permissions(client.on).note_denial(
     {permissions::question{what}, std::string{by},
      chain ? chain->rule_of(by, client.identity(), what) : std::string{}},
-    client.on.access_cache().entries);
+    client.on.checks().cache().entries);
 }
 
 void client_access::report_known(const client_view& client,
@@ -215,7 +215,7 @@ client_access::ask_chain(const client_view& client, auth::request what,
 
 // ---- packets ---------------------------------------------------------------
 
-bool client_access::hold_for(const reactor& on,
+bool client_access::hold_for(const client_reactor& on,
                              std::shared_ptr<hooked_packet> hooked) {
   if (!hooked)
     return false;
@@ -223,11 +223,11 @@ bool client_access::hold_for(const reactor& on,
   return true;
 }
 
-bool client_access::pause_packet(reactor& on) {
+bool client_access::pause_packet(client_reactor& on) {
   return ensure_permissions(on).pause_packet(on.now(), on.access().outage_wait);
 }
 
-bool client_access::repeats_allowed(reactor& on,
+bool client_access::repeats_allowed(client_reactor& on,
                                     const protocol::publish_packet& in) const {
   if (!permissions_
       || !permissions_->allowed_just_now(in, on.access().generation, on.now())
@@ -461,7 +461,8 @@ client_access::consequences client_access::take(const client_view& client,
 }
 
 client_access::time_point
-client_access::deadline(reactor& on, const client_account& account) const {
+client_access::deadline(client_reactor& on,
+                        const client_account& account) const {
   auto due = time_point::max();
   if (account.expires_at_ms != 0) {
     // The wall clock may be set, so it is read again every minute.
@@ -551,7 +552,8 @@ auth::decision client_access::may_keep_after(
   return may_keep(client, one, denied.topic);
 }
 
-bool client_access::follow_device_kind(reactor& on, client_account& account) {
+bool client_access::follow_device_kind(client_reactor& on,
+                                       client_account& account) {
   if (account.device_login == 0)
     return false;
   const auto kind = on.shared().devices->catalog.find_compiled_kind(
@@ -567,8 +569,8 @@ bool client_access::follow_device_kind(reactor& on, client_account& account) {
 std::optional<client_access::dismissal>
 client_access::check_admission(const client_view& client) {
   auto& on = client.on;
-  if (const auto* ban = on.bans().find(client.identity(),
-                                       on.shared().options.world.wall_ms())) {
+  if (const auto* ban = on.checks().bans().find(
+        client.identity(), on.shared().options.world.wall_ms())) {
     count(on.numbers().ended_banned);
     return dismissal{reason_code::administrative_action, // 0x8A is for CONNACK
                      ban->reason.empty() ? "banned" : "banned: " + ban->reason};
@@ -637,7 +639,7 @@ client_access::check_login(const client_view& client) {
 }
 
 std::optional<client_access::dismissal>
-client_access::check_expiry(reactor& on, client_account& account) {
+client_access::check_expiry(client_reactor& on, client_account& account) {
   if (account.expires_at_ms == 0
       || on.shared().options.world.wall_ms() < account.expires_at_ms)
     return std::nullopt;
@@ -662,7 +664,7 @@ void client_access::reserve_session(const client_account& account,
 }
 
 std::optional<client_access::time_point>
-client_access::publish_delay(reactor& on, const client_account& account,
+client_access::publish_delay(client_reactor& on, const client_account& account,
                              std::size_t bytes, bool may_wait) {
   if (!account.membership)
     return std::nullopt;
@@ -673,7 +675,8 @@ client_access::publish_delay(reactor& on, const client_account& account,
   return due;
 }
 
-void client_access::count_publish(reactor& on, const client_account& account,
+void client_access::count_publish(client_reactor& on,
+                                  const client_account& account,
                                   std::size_t payload_bytes) {
   if (!account.membership)
     return;

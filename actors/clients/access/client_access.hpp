@@ -56,7 +56,8 @@ public:
   // ---- packets; `later` holds the packet -----------------------------------
 
   /// Whether the client has just been allowed an equal PUBLISH.
-  bool repeats_allowed(reactor& on, const protocol::publish_packet& in) const;
+  bool repeats_allowed(client_reactor& on,
+                       const protocol::publish_packet& in) const;
   auth::decision may_publish(const client_view& client,
                              const protocol::publish_packet& in,
                              device_publication& how);
@@ -93,7 +94,7 @@ public:
   }
   /// After a failure: holds the packet until the source is asked again.
   /// @returns false once the source has failed for `auth.acl.outage_wait`.
-  bool pause_packet(reactor& on);
+  bool pause_packet(client_reactor& on);
   /// @returns whether a paused packet is to be handled again now.
   bool end_pause() noexcept {
     return permissions_ && permissions_->end_pause(time_point::max());
@@ -102,7 +103,8 @@ public:
     return permissions_ && permissions_->has_failed_packet();
   }
   /// @returns false, and holds nothing, for null.
-  bool hold_for(const reactor& on, std::shared_ptr<hooked_packet> hooked);
+  bool hold_for(const client_reactor& on,
+                std::shared_ptr<hooked_packet> hooked);
   bool hook_answered(const hooked_packet& hooked) noexcept {
     return permissions_->hook_answered(hooked);
   }
@@ -135,7 +137,7 @@ public:
                                   std::string_view name,
                                   const device_registration& registration);
   /// When `check_expiry` and `check_deadlines` are due for a connected client.
-  time_point deadline(reactor& on, const client_account& account) const;
+  time_point deadline(client_reactor& on, const client_account& account) const;
   overdue check_deadlines(const client_view& client);
 
   // ---- changed rights ------------------------------------------------------
@@ -159,12 +161,12 @@ public:
                                 bool was_for_packet);
   /// Takes over the current ACL rules of a device's kind.
   /// @returns whether they have changed.
-  bool follow_device_kind(reactor& on, client_account& account);
+  bool follow_device_kind(client_reactor& on, client_account& account);
   /// Checks the bans, the revocation lists and the client's tenant.
   static std::optional<dismissal> check_admission(const client_view& client);
   /// Checks that the authenticators would still accept the client.
   static std::optional<dismissal> check_login(const client_view& client);
-  static std::optional<dismissal> check_expiry(reactor& on,
+  static std::optional<dismissal> check_expiry(client_reactor& on,
                                                client_account& account);
 
   // ---- the limits of a tenant ----------------------------------------------
@@ -173,11 +175,11 @@ public:
                               shard::claim_command& claim);
   /// Charges a PUBLISH to the tenant's rates.
   /// @returns the time until which the packet has to wait, if it may.
-  static std::optional<time_point> publish_delay(reactor& on,
+  static std::optional<time_point> publish_delay(client_reactor& on,
                                                  const client_account& account,
                                                  std::size_t bytes,
                                                  bool may_wait);
-  static void count_publish(reactor& on, const client_account& account,
+  static void count_publish(client_reactor& on, const client_account& account,
                             std::size_t payload_bytes);
 
 private:
@@ -192,7 +194,7 @@ private:
   auth::decision may_leave_exempt_will(client_view client,
                                        const auth::request& what,
                                        std::string_view whole_topic);
-  permissions& ensure_permissions(const reactor& on);
+  permissions& ensure_permissions(const client_reactor& on);
   /// Asks about `$delayed/SECONDS/TOPIC` if `auth.acl.sees_delayed_prefix` is
   /// on.
   auth::decision may_delay(const client_view& client, auth::request what,

@@ -1,9 +1,9 @@
 #include "actors/clients/access/device_authenticator.hpp"
 
+#include "actors/clients/client_shared.hpp"
 #include "actors/devices/device_hub.hpp"
 #include "actors/devices/device_store.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
-#include "actors/shards/shared_state.hpp"
 #include "auth/address_key.hpp"
 #include "auth/hash_pool.hpp"
 #include "auth/lockout_name.hpp"
@@ -80,7 +80,7 @@ bool has_other_device_name(const auth::client_facts& who) {
 
 class device_authenticator final : public auth::authenticator {
 public:
-  explicit device_authenticator(shared_state& node) : node_(node) {}
+  explicit device_authenticator(client_shared& node) : node_(node) {}
 
   std::string_view name() const noexcept override {
     return auth::device_registry_link;
@@ -290,7 +290,7 @@ private:
     return std::nullopt;
   }
 
-  shared_state& node_;
+  client_shared& node_;
   std::once_flag has_cache_;
   std::optional<auth::verified_cache> cache_;
 };
@@ -298,7 +298,7 @@ private:
 } // namespace
 
 std::shared_ptr<auth::authenticator>
-make_device_authenticator(shared_state& node) {
+make_device_authenticator(client_shared& node) {
   return std::make_shared<device_authenticator>(node);
 }
 

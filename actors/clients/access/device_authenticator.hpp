@@ -11,14 +11,14 @@
 
 namespace troupe::actors {
 
-struct shared_state;
+struct client_shared;
 
 /// Returns the authenticator that `login` asks before all others. It reads the
 /// device's row from its shard, and answers on that shard's reactor, or on a
 /// hashing thread for an imported hash. It ignores unknown names unless it
 /// enrolls them. The shard, and not `version_of`, ends outdated logins.
 std::shared_ptr<auth::authenticator>
-make_device_authenticator(shared_state& node);
+make_device_authenticator(client_shared& node);
 
 /// Returns the credential of a secret as devices of this kind store it. A
 /// password hash is checked and stays as it is.

@@ -1,7 +1,7 @@
 #include "actors/clients/access/response_topics.hpp"
 
 #include "actors/routing/metadata/cluster_versions.hpp"
-#include "actors/shards/shared_state.hpp"
+#include "actors/routing/routing_shared.hpp"
 #include "actors/tenants/topic_mount.hpp"
 #include "auth/tenant_name.hpp"
 #include "devices/topics.hpp"

@@ -30,7 +30,7 @@ std::string host_of(const auth::identity& who) {
 }
 
 /// @param lock  the value of its record
-bool is_in_force(const std::string& lock, const shared_state& node) {
+bool is_in_force(const std::string& lock, const client_shared& node) {
   std::int64_t until = 0;
   return std::from_chars(lock.data(), lock.data() + lock.size(), until).ec
            == std::errc{}

@@ -2,7 +2,7 @@
 // Who is kept out on all nodes of a cluster: bans, and locks after wrong
 // passwords.
 
-#include "actors/shards/reactor.hpp"
+#include "actors/clients/client_reactor.hpp"
 #include "auth/ban.hpp"
 #include "auth/guard.hpp"
 #include "auth/identity.hpp"
@@ -21,7 +21,7 @@ public:
   static constexpr std::string_view bans = "ban/";
   static constexpr std::string_view locks = "lock/";
 
-  explicit shared_refusals(shared_state& node) : node_(node) {}
+  explicit shared_refusals(client_shared& node) : node_(node) {}
 
   /// The key of a ban, whose record is its line (`auth::to_text`).
   static std::string key_of(const auth::ban& x);
@@ -48,7 +48,7 @@ private:
                  std::optional<std::string_view> user_name) const;
   void lock(const std::string& host, std::optional<std::string_view> user_name);
 
-  shared_state& node_;
+  client_shared& node_;
 };
 
 } // namespace troupe::actors

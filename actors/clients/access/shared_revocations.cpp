@@ -1,8 +1,8 @@
 #include "actors/clients/access/shared_revocations.hpp"
 
+#include "actors/clients/client_reactor.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/routing/metadata/record_table.hpp"
-#include "actors/shards/reactor.hpp"
 #include "net/revocation_scope.hpp"
 
 #include <algorithm>
@@ -75,16 +75,16 @@ bool is_revoked_in_cluster(const record_board& records,
   });
 }
 
-void follow_shared_revocations(shared_state& node) {
+void follow_shared_revocations(client_shared& node) {
   node.records.watch(std::string{revocation_records::prefix},
                      [&node](const std::string&, const shard::shared_record*) {
                        for (const auto& one : node.reactors)
-                         one->post([on = one.get()] { on->check_clients(); });
+                         one->post([on = one] { on->check_clients(); });
                      });
 }
 
 base::result<void>
-revocation_publisher::step(shared_state& node,
+revocation_publisher::step(client_shared& node,
                            std::shared_ptr<const net::revocation_lists> own) {
   if (!own || own->empty() || node.cut_off.load())
     return {};

@@ -13,20 +13,20 @@
 namespace troupe::actors {
 
 class record_board;
-struct shared_state;
+struct client_shared;
 
 /// Any thread may call it.
 bool is_revoked_in_cluster(const record_board& records,
                            const net::certificate_id& id);
 
 /// Has the node's clients checked whenever a list changes.
-void follow_shared_revocations(shared_state& node);
+void follow_shared_revocations(client_shared& node);
 
 /// Merges this node's lists into the metadata. For one thread, which it blocks.
 class revocation_publisher {
 public:
   /// Does little unless the lists or the records have changed since a success.
-  base::result<void> step(shared_state& node,
+  base::result<void> step(client_shared& node,
                           std::shared_ptr<const net::revocation_lists> own);
 
 private:

@@ -3,8 +3,8 @@
 #include "actors/clients/access/admission.hpp"
 #include "actors/clients/access/known_logins.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
-#include "actors/shards/reactor.hpp"
-#include "actors/shards/shared_state.hpp"
+#include "actors/routing/routing_reactor.hpp"
+#include "actors/routing/routing_shared.hpp"
 #include "base/secrets.hpp"
 
 #include <cassert>
@@ -54,7 +54,7 @@ login_bucket stored_bucket(const record_board& records, std::uint64_t entry) {
 class stored_logins final : public known_logins,
                             private net::timing_wheel::timer {
 public:
-  explicit stored_logins(shared_state& node) : node_(node) {}
+  explicit stored_logins(routing_shared& node) : node_(node) {}
 
   bool has_user(const auth::login& who) const override;
   bool has_client(const auth::login& who) const override;
@@ -71,7 +71,7 @@ private:
   void write_round();
   void write_bucket(std::vector<entry> marks);
 
-  shared_state& node_;
+  routing_shared& node_;
   std::mutex mutex_; ///< guards the members below
   std::set<entry> unwritten_;
   entry next_ = 0;             ///< Buckets take turns.
@@ -151,7 +151,7 @@ void stored_logins::write_bucket(std::vector<entry> marks) {
 } // namespace
 
 // It is defined here because the rest of the class links without the actors.
-admission::admission(const admission_options& how, shared_state* node)
+admission::admission(const admission_options& how, routing_shared* node)
   : how_(how),
     guard_(how.guard),
     flapping_(how.flapping),

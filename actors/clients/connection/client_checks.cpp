@@ -1,21 +1,18 @@
 #include "actors/clients/connection/client_checks.hpp"
 
+#include "actors/clients/client_reactor.hpp"
 #include "actors/clients/connection/connection.hpp"
 #include "actors/clients/session/session.hpp"
-#include "actors/shards/reactor.hpp"
 
 namespace troupe::actors {
 
-client_checks::client_checks(reactor& on,
-                             std::shared_ptr<const access_control> access)
+client_checks::client_checks(client_reactor& on)
   : on_(on),
-    access_(std::move(access)),
-    cache_(access_->cache),
+    cache_(on.access().cache),
     bans_(std::make_shared<const auth::ban_list>()) {}
 
-void client_checks::set_access(std::shared_ptr<const access_control> to) {
-  access_ = std::move(to);
-  cache_ = access_->cache;
+void client_checks::check_rights() {
+  cache_ = on_.access().cache;
   begin(true);
 }
 

@@ -9,19 +9,19 @@
 
 namespace troupe::actors {
 
-class reactor;
+class client_reactor;
 
 /// The bans and the rules of access. When they change, all clients of the
 /// reactor are looked at again, some of them in each turn. For its thread.
 class client_checks {
 public:
-  client_checks(reactor& on, std::shared_ptr<const access_control> access);
+  explicit client_checks(client_reactor& on);
 
-  const access_control& access() const noexcept { return *access_; }
   const auth::decision_cache::options& cache() const noexcept { return cache_; }
   const auth::ban_list& bans() const noexcept { return *bans_; }
+  /// Applies the reactor's new `access` to the connected clients.
+  void check_rights();
   /// From now on, and for whoever is connected.
-  void set_access(std::shared_ptr<const access_control> to);
   void set_bans(std::shared_ptr<const auth::ban_list> to);
   /// Checks the bans and the tenant of each connected client.
   void check_admission() { begin(false); }
@@ -37,8 +37,7 @@ private:
   void begin(bool rules);
   void go_on();
 
-  reactor& on_;
-  std::shared_ptr<const access_control> access_;
+  client_reactor& on_;
   auth::decision_cache::options cache_;
   std::shared_ptr<const auth::ban_list> bans_;
   std::size_t at_ = 0;           ///< the client that is next

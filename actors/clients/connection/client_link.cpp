@@ -18,7 +18,7 @@ constexpr std::size_t borrow_from = 8'192;
 constexpr std::size_t write_early = 128 * 1'024;
 
 /// The session is in the middle of the request, so this closes a moment later.
-void close_without_answer(reactor& on, client_ref who) {
+void close_without_answer(client_reactor& on, client_ref who) {
   on.clients().send(
     who,
     kick{protocol::reason_code::packet_too_large, false,
@@ -214,7 +214,7 @@ void client_link::hold_buffers() {
   if (holds_buffers_ || here().tuning().idle_buffer_release.count() == 0)
     return;
   holds_buffers_ = true;
-  here().release_later(self_);
+  here().housekeeping().release_later(self_);
 }
 
 void client_link::wants_flush() {

@@ -1,11 +1,11 @@
 #pragma once
 // What a session needs from whatever connects it to its client.
 
+#include "actors/clients/client_reactor.hpp"
 #include "actors/clients/connection/client_deviations.hpp"
 #include "actors/clients/connection/topic_aliases.hpp"
 #include "actors/clients/connection/writer.hpp"
 #include "actors/clients/login/login.hpp"
-#include "actors/shards/reactor.hpp"
 #include "protocol/codec.hpp"
 
 #include <algorithm>
@@ -22,11 +22,11 @@ namespace troupe::actors {
 ///
 /// Everything that a delivery calls is not virtual, and reads only members of
 /// this class. For the reactor's thread.
-class client_link : public pinned_actor, protected net::flushable {
+class client_link : public pinned_on<client_reactor>, protected net::flushable {
 public:
-  client_link(caf::actor_config& config, reactor& on, const listener_state& of,
-              const net::endpoint& peer)
-    : pinned_actor(config, on),
+  client_link(caf::actor_config& config, client_reactor& on,
+              const listener_state& of, const net::endpoint& peer)
+    : pinned_on(config, on),
       is_lenient_(of.options().lenient),
       scope_(of),
       connected_at_(on.now()),

@@ -1,6 +1,6 @@
 #include "actors/clients/connection/client_stream.hpp"
 
-#include "actors/shards/reactor.hpp"
+#include "actors/clients/client_reactor.hpp"
 #include "net/first_input.hpp"
 #include "net/tls_stream.hpp"
 
@@ -31,7 +31,7 @@ client_stream::~client_stream() {
     ::close(fd_);
 }
 
-void client_stream::load_encoded_certificate(const reactor& on) const {
+void client_stream::load_encoded_certificate(const client_reactor& on) const {
   if (on.access().needs_encoded_certificate)
     load_encoded_certificate();
 }
@@ -53,13 +53,15 @@ std::uint32_t client_stream::wanted_events(bool blocked) const noexcept {
   return EPOLLET | (blocked ? writing : 0U) | (paused_ ? 0U : reading);
 }
 
-bool client_stream::watch(reactor& on, net::socket_handler& handler) const {
+bool client_stream::watch(client_reactor& on,
+                          net::socket_handler& handler) const {
   return fd_ < 0 ? transport_ != nullptr
                  : on.watch(fd_, wanted_events(false), handler);
 }
 
-void client_stream::watch_again(reactor& on, net::socket_handler& handler,
-                                client_ref who, bool blocked) {
+void client_stream::watch_again(client_reactor& on,
+                                net::socket_handler& handler, client_ref who,
+                                bool blocked) {
   if (fd_ >= 0)
     on.rewatch(fd_, wanted_events(blocked), handler);
   // No socket reports what the transport has already.
@@ -70,7 +72,7 @@ void client_stream::watch_again(reactor& on, net::socket_handler& handler,
   }
 }
 
-void client_stream::close(reactor& on, net::socket_handler& handler,
+void client_stream::close(client_reactor& on, net::socket_handler& handler,
                           bool blocked) noexcept {
   is_open_ = false;
   if (transport_) {
@@ -89,7 +91,7 @@ void client_stream::close(reactor& on, net::socket_handler& handler,
 
 // ---- before MQTT -----------------------------------------------------------
 
-void client_stream::expect_handshake(reactor& on,
+void client_stream::expect_handshake(client_reactor& on,
                                      const listener_state& listener,
                                      net::endpoint& peer) {
   if (fd_ >= 0 && handshake::is_needed(listener.options()))
@@ -97,9 +99,8 @@ void client_stream::expect_handshake(reactor& on,
       std::make_unique<handshake>(listener, on.openings(), peer, on.now());
 }
 
-client_stream::header_progress
-client_stream::read_proxy_header(reactor& on, const listener_state& listener,
-                                 net::endpoint& peer) {
+client_stream::header_progress client_stream::read_proxy_header(
+  client_reactor& on, const listener_state& listener, net::endpoint& peer) {
   auto progress = handshake_->read_proxy_header(fd_, on.numbers(), on.now());
   if (const auto* error = std::get_if<net::proxy_error>(&progress)) {
     count(on.numbers().handshake_failed);
@@ -125,7 +126,7 @@ client_stream::read_proxy_header(reactor& on, const listener_state& listener,
   return {true};
 }
 
-bool client_stream::may_continue_handshake(reactor& on,
+bool client_stream::may_continue_handshake(client_reactor& on,
                                            const listener_state& listener,
                                            client_ref who, bool to_the_end) {
   if (listener.options().tls) {
@@ -137,7 +138,7 @@ bool client_stream::may_continue_handshake(reactor& on,
   return true;
 }
 
-bool client_stream::resume_handshake(reactor& on) {
+bool client_stream::resume_handshake(client_reactor& on) {
   const bool to_the_end = handshake_->dequeue(on.now());
   if (!transport_)
     transport_ = handshake_->make_transport(fd_);
@@ -145,7 +146,7 @@ bool client_stream::resume_handshake(reactor& on) {
 }
 
 std::optional<client_stream::failure>
-client_stream::check_handshake_deadline(reactor& on) {
+client_stream::check_handshake_deadline(client_reactor& on) {
   if (!handshake_->is_overdue(on.now()))
     return std::nullopt;
   count(on.numbers().handshake_timeout);
@@ -198,7 +199,7 @@ ssize_t client_stream::receive_through_transport(std::span<std::uint8_t> to,
   return result;
 }
 
-shard::connect_arrival client_stream::arrival_of_connect(reactor& on,
+shard::connect_arrival client_stream::arrival_of_connect(client_reactor& on,
                                                          bool has_read_more) {
   using shard::connect_arrival;
   awaits_connect_ = false;

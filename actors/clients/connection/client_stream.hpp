@@ -1,9 +1,9 @@
 #pragma once
 // The bytes of one client: its socket, transport and handshake.
 
+#include "actors/clients/client_shared.hpp"
 #include "actors/clients/connection/handshake.hpp"
 #include "actors/clients/connection/writer.hpp"
-#include "actors/shards/shared_state.hpp"
 #include "net/tcp.hpp"
 #include "net/transport.hpp"
 #include "shard/connect_arrival.hpp"
@@ -20,7 +20,7 @@ class socket_handler;
 
 namespace troupe::actors {
 
-class reactor;
+class client_reactor;
 
 /// Carries bytes between a client and the broker, and knows nothing of MQTT. It
 /// has a socket, a socket with a `net::transport` on top, or a transport alone.
@@ -71,19 +71,19 @@ public:
     return certificate_.get();
   }
   /// Fills in `peer_certificate::encoded` if a back end needs it.
-  void load_encoded_certificate(const reactor& on) const;
+  void load_encoded_certificate(const client_reactor& on) const;
   /// Fills it in whether or not a back end needs it.
   void load_encoded_certificate() const;
 
   // ---- events --------------------------------------------------------------
 
   /// @returns false if the reactor cannot watch the socket.
-  bool watch(reactor& on, net::socket_handler& handler) const;
+  bool watch(client_reactor& on, net::socket_handler& handler) const;
   /// Asks for the events that are wanted now. They are edge-triggered, so this
   /// also reports once more what is there already.
   /// @param blocked  Output waits until the stream takes more.
-  void watch_again(reactor& on, net::socket_handler& handler, client_ref who,
-                   bool blocked);
+  void watch_again(client_reactor& on, net::socket_handler& handler,
+                   client_ref who, bool blocked);
   /// The reactor carries out the `read_later` that `watch_again` has asked for.
   void dequeue_read() noexcept { read_queued_ = false; }
   bool is_paused() const noexcept { return paused_; }
@@ -92,33 +92,36 @@ public:
   bool set_paused(bool paused) noexcept {
     return std::exchange(paused_, paused) != paused;
   }
-  void close(reactor& on, net::socket_handler& handler, bool blocked) noexcept;
+  void close(client_reactor& on, net::socket_handler& handler,
+             bool blocked) noexcept;
 
   // ---- before MQTT ---------------------------------------------------------
 
   /// Prepares the handshake that the listener demands of a socket, if any.
   /// @param peer  outlives this, and gets the address that an HTTP proxy names.
-  void expect_handshake(reactor& on, const listener_state& listener,
+  void expect_handshake(client_reactor& on, const listener_state& listener,
                         net::endpoint& peer);
   bool is_opening() const noexcept { return handshake_ != nullptr; }
   bool awaits_proxy_header() const noexcept {
     return handshake_ && handshake_->awaits_proxy_header();
   }
   /// @param peer  gets the client's address from a complete header.
-  header_progress read_proxy_header(reactor& on, const listener_state& listener,
+  header_progress read_proxy_header(client_reactor& on,
+                                    const listener_state& listener,
                                     net::endpoint& peer);
   /// Bytes of a handshake have arrived.
   /// @returns false if they have to wait in the reactor's `handshake_queue`.
-  bool may_continue_handshake(reactor& on, const listener_state& listener,
-                              client_ref who, bool to_the_end);
+  bool may_continue_handshake(client_reactor& on,
+                              const listener_state& listener, client_ref who,
+                              bool to_the_end);
   /// The wait in that queue is over.
   /// @returns whether the client has closed its side.
-  bool resume_handshake(reactor& on);
+  bool resume_handshake(client_reactor& on);
   /// The next two are only for a stream that `is_opening`.
   std::optional<handshake::time_point> handshake_deadline() const noexcept {
     return handshake_->next_deadline();
   }
-  std::optional<failure> check_handshake_deadline(reactor& on);
+  std::optional<failure> check_handshake_deadline(client_reactor& on);
 
   // ---- reading and writing -------------------------------------------------
 
@@ -132,7 +135,8 @@ public:
   ssize_t receive(std::span<std::uint8_t> to, metrics& numbers);
   /// Call this once, when the CONNECT has been read. It is in the node's time.
   /// @param has_read_more  `receive` has returned bytes behind the CONNECT.
-  shard::connect_arrival arrival_of_connect(reactor& on, bool has_read_more);
+  shard::connect_arrival arrival_of_connect(client_reactor& on,
+                                            bool has_read_more);
   /// Explains and counts a result of `receive` that ends the stream.
   failure read_failure(ssize_t result, metrics& numbers) const;
   /// Whether a short read shows that no more bytes have arrived.

@@ -37,7 +37,7 @@ void keep_receive_buffer_small(int fd) noexcept {
   ::setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &size, sizeof size);
 }
 
-bool commits_late(const reactor& on,
+bool commits_late(const client_reactor& on,
                   const client_publisher* publisher) noexcept {
   return publisher != nullptr
          && commit_bound::exceeded(publisher->uncommitted_bytes(),
@@ -91,7 +91,8 @@ bool client_throttle::charge_request(const client_link& client,
   return true;
 }
 
-void client_throttle::slow_down(reactor& on, const client_publisher& publisher,
+void client_throttle::slow_down(client_reactor& on,
+                                const client_publisher& publisher,
                                 std::size_t bytes) {
   // Only what is committed gets less by itself. What is queued may wait for
   // acknowledgements behind what this client publishes: it is read a little.
@@ -101,7 +102,8 @@ void client_throttle::slow_down(reactor& on, const client_publisher& publisher,
   ensure_pace(on.now()).slow_down(on.now() + time);
 }
 
-bool client_throttle::end_pace(reactor& on, const client_publisher* publisher) {
+bool client_throttle::end_pace(client_reactor& on,
+                               const client_publisher* publisher) {
   if (pace_->waits_for_load() && commits_late(on, publisher)) {
     pace_->put_off(on.now() + commits_every);
     return false;

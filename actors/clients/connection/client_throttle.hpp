@@ -34,7 +34,7 @@ public:
   bool charge_request(const client_link& client, std::string_view client_id,
                       std::string_view device);
   /// Always makes the client wait. See `client_link::slow_down`.
-  void slow_down(reactor& on, const client_publisher& publisher,
+  void slow_down(client_reactor& on, const client_publisher& publisher,
                  std::size_t bytes);
   /// The next three are only for a client that waits.
   time_point paced_until() const noexcept { return pace_->go_on_at(); }
@@ -42,7 +42,7 @@ public:
   /// `paced_until` has come. It is put off while the client's commits are late.
   /// @param publisher  null during the login
   /// @returns whether the wait is over.
-  bool end_pace(reactor& on, const client_publisher* publisher);
+  bool end_pace(client_reactor& on, const client_publisher* publisher);
 
   // ---- the gate; true means that `connection::admitted` follows ------------
 

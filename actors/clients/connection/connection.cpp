@@ -40,7 +40,7 @@ void count_flapping(const client_view& client, const std::string& client_id) {
 
 } // namespace
 
-connection::connection(caf::actor_config& config, reactor& on,
+connection::connection(caf::actor_config& config, client_reactor& on,
                        client_stream stream, const listener_state& of,
                        const net::endpoint& peer)
   : typed_pinned_actor(config, on, of, peer),

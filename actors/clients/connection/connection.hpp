@@ -4,6 +4,7 @@
 #include "actors/clients/access/client_access.hpp"
 #include "actors/clients/client_events.hpp"
 #include "actors/clients/client_info.hpp"
+#include "actors/clients/client_reactor.hpp"
 #include "actors/clients/connection/client_input.hpp"
 #include "actors/clients/connection/client_link.hpp"
 #include "actors/clients/connection/client_stream.hpp"
@@ -13,7 +14,6 @@
 #include "actors/clients/connection/subscribe_barrier.hpp"
 #include "actors/clients/connection/wait_state.hpp"
 #include "actors/clients/login/login_runner.hpp"
-#include "actors/shards/reactor.hpp"
 #include "protocol/codec.hpp"
 
 #include <memory>
@@ -33,8 +33,9 @@ class connection final
     private net::socket_handler,
     private net::timing_wheel::timer {
 public:
-  connection(caf::actor_config& config, reactor& on, client_stream stream,
-             const listener_state& of, const net::endpoint& peer = {});
+  connection(caf::actor_config& config, client_reactor& on,
+             client_stream stream, const listener_state& of,
+             const net::endpoint& peer = {});
 
   ~connection() override;
 
@@ -109,7 +110,7 @@ public:
     try {
       f();
     } catch (const std::exception& e) {
-      here().report_crash(*this, e.what());
+      report_crash(e.what());
       end(false, false, {"internal error"});
     }
   }

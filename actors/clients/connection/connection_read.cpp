@@ -65,7 +65,7 @@ void connection::on_ready(std::uint32_t events) {
         && stream_.set_paused(true))
       watch_again();
   } catch (const std::exception& e) {
-    here().report_crash(*this, e.what());
+    report_crash(e.what());
     end(false, false, {"internal error"});
   }
 }

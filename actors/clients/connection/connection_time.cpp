@@ -21,13 +21,13 @@ constexpr std::chrono::milliseconds progress_period{500};
 
 /// Whether a hook or a failing ACL source may keep a PUBLISH for longer than a
 /// takeover can wait for the owner of a session.
-bool may_hold_long(reactor& on, const client_access& access,
+bool may_hold_long(client_reactor& on, const client_access& access,
                    const wait_state& state) {
   return (on.shared().clustered() && on.access().hooks != nullptr)
          || access.has_failed_packet() || state.waits_for(wait_reason::hook);
 }
 
-wait_state::time_point takeover_deadline(reactor& on,
+wait_state::time_point takeover_deadline(client_reactor& on,
                                          const client_access& access,
                                          const wait_state& state) {
   // A single node waits for any number of messages while the hooks answer.
@@ -275,10 +275,11 @@ void connection::expire(connection_timer which) {
   }
   count(here().numbers().close_keepalive);
   close(reason_code::keep_alive_timeout,
-        keep_alive_ == 0 ? after_time(
-          "the client sends nothing", scope_.options().websocket_idle_timeout,
-          setting_of(scope_, "websocket.idle_timeout"))
-                         : silent_client(keep_alive_, scope_));
+        keep_alive_ == 0
+          ? after_time("the client sends nothing",
+                       scope_.options().websocket_idle_timeout,
+                       setting_of(scope_, "websocket.idle_timeout"))
+          : silent_client(keep_alive_, scope_));
 }
 
 } // namespace troupe::actors

@@ -26,7 +26,7 @@ void connection::flush() {
 void connection::write(bool may_end) {
   const auto target = stream_.target(here().numbers(), here().now());
   const int error = writer_.write_all(target, [this](output& written) {
-    here().wrote(written.times(), publishes_sent_);
+    here().clock().wrote(written.times(), publishes_sent_);
     if (session_ != nullptr
         && (session_->rules().queued() > 0 || session_->reads_streams()))
       session_->pump();

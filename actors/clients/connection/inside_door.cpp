@@ -1,7 +1,6 @@
 #include "actors/clients/connection/inside_door.hpp"
 
 #include "actors/clients/connection/connection.hpp"
-#include "actors/node.hpp"
 #include "base/tenant_name.hpp"
 
 #include <sys/socket.h>
@@ -47,7 +46,7 @@ std::string_view tenant_served_by(const listener_state& listener,
   return client_id.substr(0, end == std::string_view::npos ? 0 : end);
 }
 
-inside_door::inside_door(node& of,
+inside_door::inside_door(client_shared& of,
                          std::shared_ptr<net::descriptor_channel> channel)
   : node_(of),
     door_(
@@ -62,8 +61,8 @@ int inside_door::enter() {
     ::close(ends[0]);
     return -1;
   }
-  const auto& all = node_.shared().reactors;
-  auto* const on = all[turn_++ % all.size()].get();
+  const auto& all = node_.reactors;
+  auto* const on = all[turn_++ % all.size()];
   on->post([on, by = door_] {
     const int fd = by->channel->take();
     if (fd < 0)

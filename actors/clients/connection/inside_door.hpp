@@ -11,7 +11,7 @@
 
 namespace troupe::actors {
 
-class node;
+struct client_shared;
 
 /// Lets parts of the program be MQTT clients of their own node: each has one
 /// end of a stream socket, and the node serves the other one. They need no
@@ -22,7 +22,8 @@ class node;
 class inside_door {
 public:
   /// @param channel  made before the node started.
-  inside_door(node& of, std::shared_ptr<net::descriptor_channel> channel);
+  inside_door(client_shared& of,
+              std::shared_ptr<net::descriptor_channel> channel);
 
   /// @returns the client's end, non-blocking; -1 if there are no descriptors
   ///          left.
@@ -33,7 +34,7 @@ private:
     listener_options options;
     std::shared_ptr<net::descriptor_channel> channel;
   };
-  node& node_;
+  client_shared& node_;
   std::shared_ptr<door> door_;       ///< reactors have it as long as they need
   std::atomic<std::size_t> turn_{0}; ///< of the reactors
 };

@@ -9,9 +9,9 @@
 
 namespace troupe::actors {
 
-listener::listener(caf::actor_config& config, reactor& on,
+listener::listener(caf::actor_config& config, client_reactor& on,
                    const listener_state& of, const net::endpoint& address)
-  : pinned_actor(config, on),
+  : pinned_on(config, on),
     scope_(of) {
   const auto& x = of.options();
   error_ = x.kind == listener_kind::local

@@ -1,7 +1,7 @@
 #pragma once
 // Who may come in.
 
-#include "actors/shards/reactor.hpp"
+#include "actors/clients/client_reactor.hpp"
 #include "net/tcp.hpp"
 #include "net/unix_socket.hpp"
 
@@ -11,13 +11,13 @@ namespace troupe::actors {
 
 /// One listening socket of one reactor; the reactors share the address. Takes
 /// connections, or puts them off when a limit is reached.
-class listener final : public pinned_actor,
+class listener final : public pinned_on<client_reactor>,
                        private net::socket_handler,
                        private net::timing_wheel::timer {
 public:
   /// Opens the socket, on the reactor's thread. An error is in `error()`.
-  listener(caf::actor_config& config, reactor& on, const listener_state& of,
-           const net::endpoint& address);
+  listener(caf::actor_config& config, client_reactor& on,
+           const listener_state& of, const net::endpoint& address);
   ~listener() override;
 
   const char* name() const override { return "listener"; }

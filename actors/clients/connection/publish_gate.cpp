@@ -17,7 +17,7 @@ constexpr std::uint32_t trickle_bytes = 1'024;
 
 } // namespace
 
-publish_gate::publish_gate(reactor& on, const overload_options& options)
+publish_gate::publish_gate(client_reactor& on, const overload_options& options)
   : reactor_(on),
     window_(options, on.dials().reactors) {
   set_options(options);

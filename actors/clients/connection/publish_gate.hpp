@@ -12,7 +12,7 @@
 
 namespace troupe::actors {
 
-class reactor;
+class client_reactor;
 
 /// What a connection keeps for its `publish_gate`.
 struct gate_pass {
@@ -38,7 +38,7 @@ public:
   /// A packet above this size needs a reservation before its rest is read.
   static constexpr std::size_t large_packet = 16'384;
 
-  publish_gate(reactor& on, const overload_options& options);
+  publish_gate(client_reactor& on, const overload_options& options);
   void set_options(const overload_options& options);
 
   void begin_turn();
@@ -77,7 +77,7 @@ private:
   void add_reservation(gate_pass& pass, std::uint32_t bytes) noexcept;
   void count_wait(slowed_by cause);
 
-  reactor& reactor_;
+  client_reactor& reactor_;
   publish_window window_;
   read_ahead_budget ahead_budget_;
   publisher_queue publishers_;

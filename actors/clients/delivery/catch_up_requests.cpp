@@ -1,13 +1,13 @@
 #include "actors/clients/delivery/catch_up_requests.hpp"
 
-#include "actors/shards/reactor.hpp"
+#include "actors/clients/client_reactor.hpp"
 
 #include <algorithm>
 #include <utility>
 
 namespace troupe::actors {
 
-catch_up_requests::catch_up_requests(reactor& on)
+catch_up_requests::catch_up_requests(client_reactor& on)
   : reactor_(on),
     latest_(2 * on.dials().shards) {}
 
@@ -27,8 +27,8 @@ void catch_up_requests::add(std::uint16_t shard, bool catches_up,
   all->push_back(std::move(then));
   latest = all;
   // The answer takes the path of deliveries, so it follows the earlier ones.
-  const auto who = reactor_.questions().add(
-    reactor_.clients().whose(), [on = &reactor_, all](client_event&) {
+  const auto who =
+    reactor_.questions().add([on = &reactor_, all](client_event&) {
       on->post([on, all] { // the shard may be in the middle of applying entries
         for (const auto& run : *all) {
           run();

@@ -8,21 +8,21 @@
 
 namespace troupe::actors {
 
-class reactor;
+class client_reactor;
 
 /// All clients that ask a shard for the same kind of barrier before its batch
 /// leaves share one request. Belongs to its reactor's thread.
 class catch_up_requests {
 public:
-  explicit catch_up_requests(reactor& on);
+  explicit catch_up_requests(client_reactor& on);
   void grow(std::size_t shards) { latest_.resize(2 * shards); }
-  /// See `reactor::after_catch_up`.
+  /// See `client_reactor::after_catch_up`.
   void add(std::uint16_t shard, bool catches_up, std::function<void()> then);
 
 private:
   using waiters = std::vector<std::function<void()>>;
 
-  reactor& reactor_;
+  client_reactor& reactor_;
   /// Of the latest request, by shard and kind. Its answer owns them.
   std::vector<std::weak_ptr<waiters>> latest_;
 };

@@ -1,9 +1,9 @@
 #include "actors/clients/delivery/client_table.hpp"
 
+#include "actors/clients/client_reactor.hpp"
 #include "actors/clients/connection/connection.hpp"
 #include "actors/clients/session/session.hpp"
 #include "actors/clients/session/subscription_order.hpp"
-#include "actors/shards/reactor.hpp"
 
 #include <caf/send.hpp>
 

@@ -1,6 +1,7 @@
 #pragma once
 // The connections and sessions that live on one reactor.
 
+#include "actors/routing/messages.hpp"
 #include "actors/runtime/pinned_actor.hpp"
 
 #include <algorithm>
@@ -12,6 +13,7 @@
 
 namespace troupe::actors {
 
+class client_reactor;
 class connection;
 class session;
 
@@ -19,7 +21,7 @@ class session;
 /// alive. Belongs to its reactor's thread.
 class client_table {
 public:
-  client_table(reactor& on, std::size_t index, shard::node_life life)
+  client_table(client_reactor& on, std::size_t index, shard::node_life life)
     : reactor_(on),
       whose_{0, 0, static_cast<std::uint16_t>(index), life} {}
 
@@ -95,7 +97,7 @@ private:
            && slots_[who.slot].generation == who.generation;
   }
 
-  reactor& reactor_;
+  client_reactor& reactor_;
   client_ref whose_;
   std::uint32_t first_free_ = no_slot;
   std::vector<slot> slots_;

@@ -1,7 +1,8 @@
 #pragma once
 // The one way in for the messages of clients, HTTP, rules and the node itself.
 
-#include "actors/shards/reactor.hpp"
+#include "actors/clients/client_reactor.hpp"
+#include "actors/rules/rule_taps.hpp"
 #include "devices/topics.hpp"
 #include "protocol/publish_rules.hpp"
 
@@ -35,20 +36,32 @@ struct publisher_facts {
   const shard::leader_term* writer = nullptr;
 };
 
-inline std::uint16_t shard_for(const reactor& on, const publication& what) {
+inline std::uint16_t shard_for(const client_reactor& on,
+                               const publication& what) {
   return what.is_request ? on.shard_of(devices::parse_topic(what.topic).device)
                          : on.shard_of_topic(what.topic);
 }
 
 /// With its calls inlined, the surroundings stay in registers.
 [[gnu::always_inline]] inline void decide_way(protocol::publish_answer& answer,
-                                              const reactor& on,
+                                              const client_reactor& on,
                                               const publication& what,
                                               const publisher_facts& from,
                                               const match_result& to) {
-  auto at =
-    on.surroundings_of(what.topic, what.retain, from.retainer_enable, to);
-  at.disk_full = at.disk_full && !from.is_node;
+  const auto& node = on.shared();
+  protocol::publish_surroundings at;
+  // Without the retainer, it still replaces an older retained message.
+  at.retains =
+    what.retain
+    && (from.retainer_enable
+        || node.retained_in_shard[on.shard_of_topic(what.topic)].load() > 0);
+  at.durable_filter = to.durable;
+  at.durable_group = to.durable_group;
+  at.disk_full =
+    node.disk_full.load(std::memory_order_relaxed) && !from.is_node;
+  at.clustered = node.clustered();
+  at.stored_by_rule = to.ruled && on.rules().store_qos0(to);
+  at.may_keep_qos0 = to.durable && on.keeps_qos0();
   at.durable_publisher = from.is_durable;
   at.behind_others = from.is_behind_others;
   at.is_exempt = from.is_exempt;
@@ -75,7 +88,7 @@ inline std::uint16_t shard_for(const reactor& on, const publication& what) {
 /// @returns the way, and unless that is `shard` the acknowledgement's reason.
 template <class Make, class Address>
 [[gnu::always_inline]] inline protocol::publish_answer
-publish_message(reactor& on, const publication& what,
+publish_message(client_reactor& on, const publication& what,
                 const publisher_facts& from, const match_result& to,
                 const Make& make, const Address& address) {
   using way = protocol::publish_answer::way;

@@ -1,5 +1,6 @@
 #include "actors/clients/delivery/router.hpp"
 
+#include "actors/clients/client_reactor.hpp"
 #include "actors/clients/connection/connection.hpp"
 #include "actors/clients/connection/inside_door.hpp"
 #include "actors/clients/delivery/publish_message.hpp"
@@ -12,7 +13,6 @@
 #include "actors/clients/session/session.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/rules/rule_taps.hpp"
-#include "actors/shards/reactor.hpp"
 #include "protocol/copy_bundle.hpp"
 
 #include <caf/all.hpp>
@@ -26,7 +26,7 @@ namespace {
 
 /// A stopping node is about to close all its members. They would get a stored
 /// message out of order, and at QoS 2 it would end with a transient session.
-bool stays_in_shard(reactor& on, shard_position position) noexcept {
+bool stays_in_shard(client_reactor& on, shard_position position) noexcept {
   return position && on.shared().stopping.load(std::memory_order_relaxed);
 }
 
@@ -72,10 +72,10 @@ void deliver_to(session& to, shard_position position, F&& f) {
 
 } // namespace
 
-router::router(reactor& on)
+router::router(client_reactor& on, client_table& clients, outboxes& batches)
   : reactor_(on),
-    clients_(on.clients()),
-    outboxes_(on.outboxes()),
+    clients_(clients),
+    outboxes_(batches),
     slice_(on.slice()),
     index_(on.index()),
     life_(on.shared().options.life),
@@ -608,11 +608,10 @@ bool router::after_inbox(const std::function<void()>& then) {
     if (has_all_mail || !after_inbox(then))
       then();
   };
-  to_client(reactor_.questions().add(clients_.whose(),
-                                     [this, go_on](client_event&) {
-                                       reactor_.post(go_on);
-                                       return false;
-                                     }),
+  to_client(reactor_.questions().add([this, go_on](client_event&) {
+    reactor_.post(go_on);
+    return false;
+  }),
             subscription_committed{});
   return true;
 }

@@ -17,7 +17,7 @@ namespace troupe::actors {
 class client_link;
 class client_table;
 class outboxes;
-class reactor;
+class client_reactor;
 class session;
 
 /// Every message for subscribers and every answer for a client passes through
@@ -25,8 +25,7 @@ class session;
 /// get an item in their reactor's batch. Belongs to its reactor's thread.
 class router {
 public:
-  /// The reactor's `clients`, `outboxes`, `slice` and `numbers` must exist.
-  explicit router(reactor& on);
+  router(client_reactor& on, client_table& clients, outboxes& batches);
 
   /// The subscribers and rules of `topic`, valid until the next call.
   const match_result& match(std::string_view topic) {
@@ -137,7 +136,7 @@ private:
   batch& defer();
   void drain_inbox();
 
-  reactor& reactor_;
+  client_reactor& reactor_;
   client_table& clients_;
   outboxes& outboxes_;
   work_slice& slice_;

@@ -1,10 +1,10 @@
 #include "actors/clients/events/client_hooks.hpp"
 
 #include "actors/clients/connection/connection.hpp"
+#include "actors/clients/events/client_origins.hpp"
 #include "actors/clients/message_trace.hpp"
 #include "actors/clients/session/session.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
-#include "actors/routing/origins.hpp"
 #include "protocol/publish_rules.hpp"
 #include "protocol/topic.hpp"
 
@@ -99,7 +99,8 @@ hook_publish(const connection& client, const protocol::publish_packet& packet,
   return start_for(client, made);
 }
 
-will_hook_need hook_need_of_will(reactor& on, const client_account& account,
+will_hook_need hook_need_of_will(client_reactor& on,
+                                 const client_account& account,
                                  const protocol::message& will,
                                  device_publication device) {
   if (!on.hooks_want(hook_point::message_publish))

@@ -6,6 +6,7 @@
 
 namespace troupe::actors {
 
+class client_reactor;
 class connection;
 class session;
 struct client_account;
@@ -31,11 +32,12 @@ enum class will_hook_need : std::uint8_t {
   /// wait for its previous Will.
   impossible,
 };
-will_hook_need hook_need_of_will(reactor& on, const client_account& account,
+will_hook_need hook_need_of_will(client_reactor& on,
+                                 const client_account& account,
                                  const protocol::message& will,
                                  device_publication device);
 
-/// Call it only while `reactor::hooks_want` messages.
+/// Call it only while `routing_reactor::hooks_want` messages.
 /// @returns null if no server wants this one.
 std::shared_ptr<hooked_packet>
 hook_publish(const connection& client, const protocol::publish_packet& packet,

@@ -1,7 +1,8 @@
 #include "actors/clients/events/event_reports.hpp"
 
 #include "actors/clients/connection/connection.hpp"
-#include "actors/routing/origins.hpp"
+#include "actors/clients/events/client_origins.hpp"
+#include "actors/rules/message_reports.hpp"
 #include "actors/rules/rule_taps.hpp"
 #include "protocol/codec.hpp"
 #include "protocol/topic.hpp"
@@ -16,19 +17,19 @@ namespace json = boost::json;
 using protocol::protocol_version;
 using protocol::reason_code;
 
-void report(reactor& on, rule_event what, const json::object& facts,
+void report(client_reactor& on, rule_event what, const json::object& facts,
             const protocol::message* about = nullptr) {
   on.rules().happened(on, what, facts.at("clientid").as_string(),
                       json::serialize(facts), about);
 }
 
-void add_event(reactor& on, rule_event what, const json::object& facts,
+void add_event(client_reactor& on, rule_event what, const json::object& facts,
                shard::presence_command& to) {
   on.rules().happened(on, what, to.client_id, json::serialize(facts), nullptr,
                       &to.events);
 }
 
-std::int64_t wall_ms(reactor& on) {
+std::int64_t wall_ms(client_reactor& on) {
   return on.shared().options.world.wall_ms();
 }
 
@@ -80,7 +81,8 @@ json::object of_connection(const connection& who) {
   return made;
 }
 
-json::object of_login(reactor& on, const connection& who, const login& how) {
+json::object of_login(client_reactor& on, const connection& who,
+                      const login& how) {
   const auto& said = how.said();
   auto made = of_connection(who);
   made["keepalive"] = said.keep_alive;
@@ -95,42 +97,6 @@ json::object of_login(reactor& on, const connection& who, const login& how) {
   }
   made["conn_props"] = std::move(properties);
   return made;
-}
-
-void add_message(reactor& on, const protocol::message& what, json::object& to) {
-  const auto from = protocol::decode_origin(what.origin());
-  const auto received =
-    shard_ms(on.shared(), what.received_at()) + from.clock_lead_ms;
-  to["id"] = message_id(what, from, received);
-  to["topic"] = what.topic();
-  to["qos"] = static_cast<int>(what.qos());
-  to["flags"] = {{"retain", what.retain()}, {"dup", from.dup}};
-  to["publish_received_at"] = received;
-  if (!from.client_id.empty())
-    to["from_clientid"] = from.client_id;
-  if (from.user_name)
-    to["from_username"] = *from.user_name;
-}
-
-/// The columns of a message and of its publisher, with a reason.
-json::object of_failed_message(reactor& on, const protocol::message& what,
-                               std::string_view reason) {
-  const auto from = protocol::decode_origin(what.origin());
-  json::object facts{{"clientid", from.client_id}, {"reason", reason}};
-  if (from.user_name)
-    facts["username"] = *from.user_name;
-  if (!from.peer.empty()) {
-    facts["peername"] = from.peer;
-    facts["peerhost"] = from.address();
-  }
-  json::object attributes;
-  from.for_each_attribute([&](std::string_view name, std::string_view value) {
-    attributes[name] = value;
-  });
-  if (!attributes.empty())
-    facts["client_attrs"] = std::move(attributes);
-  add_message(on, what, facts);
-  return facts;
 }
 
 /// A shared subscription has its group among the options, as in EMQX's hooks.
@@ -156,7 +122,7 @@ bool is_told_of(const protocol::message& what) {
 
 // ---- messages --------------------------------------------------------------
 
-void report_delivered(reactor& on, const client_link& to,
+void report_delivered(client_reactor& on, const client_link& to,
                       const protocol::message& what, protocol::qos level) {
   if (!is_told_of(what))
     return;
@@ -166,7 +132,7 @@ void report_delivered(reactor& on, const client_link& to,
   report(on, rule_event::message_delivered, facts, &what);
 }
 
-void report_acked(reactor& on, const client_link& by,
+void report_acked(client_reactor& on, const client_link& by,
                   const protocol::outbound& what,
                   const protocol::ack_packet& ack) {
   if (!is_told_of(*what.message))
@@ -178,20 +144,7 @@ void report_acked(reactor& on, const client_link& by,
   report(on, rule_event::message_acked, facts, what.message.get());
 }
 
-void report_dropped(reactor& on, const protocol::message& what,
-                    std::string_view reason) {
-  report(on, rule_event::message_dropped, of_failed_message(on, what, reason),
-         &what);
-}
-
-void report_invalid(reactor& on, const protocol::message& what,
-                    std::string_view validation, std::string_view reason) {
-  auto facts = of_failed_message(on, what, reason);
-  facts["validation"] = validation;
-  report(on, rule_event::validation_failed, facts, &what);
-}
-
-void report_refused(reactor& on, const client_link& who,
+void report_refused(client_reactor& on, const client_link& who,
                     const protocol::publish_packet& what, reason_code why) {
   const auto from = origin_of(on, who, what.dup);
   const auto made =
@@ -202,10 +155,11 @@ void report_refused(reactor& on, const client_link& who,
                              .retain = what.retain,
                              .received_at = on.shared().message_time(on.now()),
                              .origin = from});
-  report_dropped(on, *made, word_of(why));
+  report_failed(on, on.rules(), rule_event::message_dropped, *made,
+                word_of(why));
 }
 
-void report_undelivered(reactor& on, const client_link& to,
+void report_undelivered(client_reactor& on, const client_link& to,
                         std::string_view client_id,
                         const protocol::message& what,
                         protocol::drop_reason why) {
@@ -220,8 +174,8 @@ void report_undelivered(reactor& on, const client_link& to,
 
 // ---- clients ---------------------------------------------------------------
 
-void report_connected(reactor& on, const connection& who, const login& how,
-                      shard::presence_command& start) {
+void report_connected(client_reactor& on, const connection& who,
+                      const login& how, shard::presence_command& start) {
   auto facts = of_login(on, who, how);
   facts["is_bridge"] = how.said().bridge;
   if (!who.mount().empty())
@@ -229,14 +183,14 @@ void report_connected(reactor& on, const connection& who, const login& how,
   add_event(on, rule_event::client_connected, facts, start);
 }
 
-void report_connack(reactor& on, const connection& who, const login& how,
+void report_connack(client_reactor& on, const connection& who, const login& how,
                     reason_code answer) {
   auto facts = of_login(on, who, how);
   facts["reason_code"] = code_of(answer);
   report(on, rule_event::client_connack, facts);
 }
 
-void report_disconnected(reactor& on, const connection& who,
+void report_disconnected(client_reactor& on, const connection& who,
                          std::string_view reason,
                          protocol::user_properties_view properties,
                          shard::presence_command& end) {
@@ -248,7 +202,7 @@ void report_disconnected(reactor& on, const connection& who,
   add_event(on, rule_event::client_disconnected, facts, end);
 }
 
-void report_lost(reactor& on, std::string_view node,
+void report_lost(client_reactor& on, std::string_view node,
                  shard::presence_command& end) {
   json::object facts{{"clientid", end.client_id},
                      {"node", node},
@@ -266,7 +220,7 @@ void report_lost(reactor& on, std::string_view node,
   add_event(on, rule_event::client_disconnected, facts, end);
 }
 
-void report_ping(reactor& on, const connection& who) {
+void report_ping(client_reactor& on, const connection& who) {
   auto facts = of_connection(who);
   if (const auto x = who.describe()) {
     facts["keepalive"] = x->keep_alive;
@@ -276,8 +230,8 @@ void report_ping(reactor& on, const connection& who) {
   report(on, rule_event::client_ping, facts);
 }
 
-void report_authentication(reactor& on, const connection& who, const login& how,
-                           reason_code answer) {
+void report_authentication(client_reactor& on, const connection& who,
+                           const login& how, reason_code answer) {
   const auto& as = how.account();
   auto facts = of_client(who);
   facts["reason_code"] = code_of(answer);
@@ -287,7 +241,7 @@ void report_authentication(reactor& on, const connection& who, const login& how,
   report(on, rule_event::authentication, facts);
 }
 
-void report_authorization(reactor& on, const auth::identity& who,
+void report_authorization(client_reactor& on, const auth::identity& who,
                           const auth::request& what, auth::decision answer,
                           std::string_view by) {
   auto facts = of_identity(who);
@@ -299,7 +253,7 @@ void report_authorization(reactor& on, const auth::identity& who,
   report(on, rule_event::authorization, facts);
 }
 
-void report_subscribed(reactor& on, const client_link& who,
+void report_subscribed(client_reactor& on, const client_link& who,
                        std::string_view filter, protocol::qos granted,
                        protocol::user_properties_view properties) {
   auto facts = of_client(who);
@@ -309,7 +263,7 @@ void report_subscribed(reactor& on, const client_link& who,
   report(on, rule_event::session_subscribed, facts);
 }
 
-void report_unsubscribed(reactor& on, const client_link& who,
+void report_unsubscribed(client_reactor& on, const client_link& who,
                          std::string_view filter, protocol::qos had,
                          protocol::user_properties_view properties) {
   auto facts = of_client(who);
@@ -319,7 +273,7 @@ void report_unsubscribed(reactor& on, const client_link& who,
   report(on, rule_event::session_unsubscribed, facts);
 }
 
-void report_subscribe_request(reactor& on, const client_link& who,
+void report_subscribe_request(client_reactor& on, const client_link& who,
                               const protocol::subscription_request& asked,
                               reason_code answer, bool is_new) {
   const bool is_granted = static_cast<unsigned>(answer) < 0x80;
@@ -335,13 +289,13 @@ void report_subscribe_request(reactor& on, const client_link& who,
   report(on, rule_event::client_subscribe, facts);
 }
 
-void report_unsubscribe_request(reactor& on, const client_link& who,
+void report_unsubscribe_request(client_reactor& on, const client_link& who,
                                 std::string_view filter) {
   report(on, rule_event::client_unsubscribe,
          of_filter_request(who, filter, {}));
 }
 
-void report_terminated(reactor& on, const auth::identity& who,
+void report_terminated(client_reactor& on, const auth::identity& who,
                        std::string_view reason) {
   json::object facts{{"clientid", who.client_id}, {"reason", reason}};
   if (who.user_name)
@@ -351,7 +305,7 @@ void report_terminated(reactor& on, const auth::identity& who,
 
 // ---- the node --------------------------------------------------------------
 
-void report_alarm(shared_state& node, const alarm& what) {
+void report_alarm(client_shared& node, const alarm& what) {
   auto& on = *node.reactors.front();
   on.post([&on, what] {
     const bool active = what.deactivated_ms == 0;

@@ -4,9 +4,8 @@
 #include "actors/clients/connection/client_link.hpp"
 #include "actors/clients/connection/end_reasons.hpp"
 #include "actors/clients/connection/inside_door.hpp"
-#include "actors/routing/origins.hpp"
+#include "actors/hooks/hooked_message.hpp"
 #include "auth/hooks/hook_table.hpp"
-#include "protocol/hash.hpp"
 #include "protocol/topic.hpp"
 #include "protocol/wire_reader.hpp"
 
@@ -69,27 +68,13 @@ std::string filter_for_hooks(const client_link& client, std::string_view text) {
     client.mount().add(filter, room));
 }
 
-bool hooks_watch(const reactor& on, hook_point point,
+bool hooks_watch(const client_reactor& on, hook_point point,
                  const protocol::message& message) {
   return on.hooks_want(point)
          && on.access().hooks->wants(point, message.topic());
 }
 
 } // namespace
-
-void set_hook_message(reactor& on, protocol::message_ptr message,
-                      hook_request& into) {
-  const auto from = protocol::decode_origin(message->origin());
-  into.received_ms =
-    shard_ms(on.shared(), message->received_at()) + from.clock_lead_ms;
-  // A message gets its final time after the hook, but has to keep its ID.
-  into.message_id = message_id(
-    *message, from,
-    from.serial != 0 ? static_cast<std::int64_t>(protocol::hash64(from.node))
-                     : into.received_ms);
-  into.qos = message->qos();
-  into.message = std::move(message);
-}
 
 // ---- clients ---------------------------------------------------------------
 
@@ -130,7 +115,7 @@ void notify_disconnected(const client_link& client, std::string_view reason,
     notify_plainly(client, hook_point::session_terminated, reason);
 }
 
-void notify_lost(reactor& on, std::string_view node,
+void notify_lost(client_reactor& on, std::string_view node,
                  const shard::presence_command& end) {
   // After a stalled node's late end, the shard repeats the successor's start.
   const auto point = end.what == shard::presence_command::kind::begins
@@ -147,7 +132,7 @@ void notify_lost(reactor& on, std::string_view node,
   on.access().hooks->notify(std::move(request));
 }
 
-void notify_offline_end(reactor& on, const auth::identity& who,
+void notify_offline_end(client_reactor& on, const auth::identity& who,
                         std::string_view reason) {
   const bool is_discarded = reason == "discarded";
   const auto point = is_discarded ? hook_point::session_discarded
@@ -215,17 +200,6 @@ void notify_delivery(hook_point point, const client_link& receiver,
                        protocol::message_ptr::share(message).kept(), request);
       request.qos = level;
     });
-}
-
-void notify_unwanted(reactor& on, const protocol::message& message) {
-  // What the node itself publishes has no origin, and nobody misses it.
-  if (!hooks_watch(on, hook_point::message_dropped, message)
-      || protocol::decode_origin(message.origin()).client_id.empty())
-    return;
-  hook_request request{.point = hook_point::message_dropped,
-                       .text = "no_subscribers"};
-  set_hook_message(on, protocol::message_ptr::share(message).kept(), request);
-  on.access().hooks->notify(std::move(request));
 }
 
 } // namespace troupe::actors

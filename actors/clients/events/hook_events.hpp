@@ -9,11 +9,7 @@ namespace troupe::actors {
 
 class client_link;
 class login;
-class reactor;
-
-/// Puts a message with its ID and time into a request.
-void set_hook_message(reactor& on, protocol::message_ptr message,
-                      auth::hooks::hook_request& into);
+class client_reactor;
 
 void notify_connect(const client_link& client, const login& how,
                     const protocol::frame& packet);
@@ -27,10 +23,10 @@ void notify_connected(const client_link& client, const login& how,
 void notify_disconnected(const client_link& client, std::string_view reason,
                          bool ends_session, bool is_left_to_shard);
 /// Speaks for a connection of `node`, which is empty for this node.
-void notify_lost(reactor& on, std::string_view node,
+void notify_lost(client_reactor& on, std::string_view node,
                  const shard::presence_command& end);
 /// Reports the end of a session without a connection.
-void notify_offline_end(reactor& on, const auth::identity& who,
+void notify_offline_end(client_reactor& on, const auth::identity& who,
                         std::string_view reason);
 
 /// Reports a SUBSCRIBE or an UNSUBSCRIBE, unless it is malformed.
@@ -43,6 +39,5 @@ void notify_unsubscribed(const client_link& client, std::string_view filter);
 /// @param point  `message_delivered` or `message_acked`
 void notify_delivery(auth::hooks::hook_point point, const client_link& receiver,
                      const protocol::message& message, protocol::qos level);
-void notify_unwanted(reactor& on, const protocol::message& message);
 
 } // namespace troupe::actors

@@ -1,8 +1,8 @@
 #include "actors/clients/events/presence_reports.hpp"
 
+#include "actors/clients/client_reactor.hpp"
 #include "actors/clients/events/event_reports.hpp"
 #include "actors/routing/deferrable_publish.hpp"
-#include "actors/shards/reactor.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -18,7 +18,7 @@ bool is_client_news(const shard::publish_command& event) {
 /// The session's shard keeps a client's events in order, and has every wildcard
 /// filter. Only the topic's shard can store an event for a filter without
 /// wildcards, and is sure to know the members of a group that stores none.
-bool needs_shard_of_topic(reactor& on, std::string_view topic) {
+bool needs_shard_of_topic(client_reactor& on, std::string_view topic) {
   auto& node = on.shared();
   if (node.event_groups[on.shard_of_topic(topic)].load())
     return true;
@@ -31,7 +31,7 @@ bool needs_shard_of_topic(reactor& on, std::string_view topic) {
 
 } // namespace
 
-bool must_announce(reactor& on, std::string_view client_id) {
+bool must_announce(client_reactor& on, std::string_view client_id) {
   auto& node = on.shared();
   // A single node would have to write more for a client than its disk allows.
   if (!node.clustered() && node.disk_full.load(std::memory_order_relaxed))
@@ -41,7 +41,7 @@ bool must_announce(reactor& on, std::string_view client_id) {
          || node.news.may_keep_end(on, client_id);
 }
 
-void add_events_of_lost(reactor& on, std::string_view node,
+void add_events_of_lost(client_reactor& on, std::string_view node,
                         shard::presence_command& end) {
   // Only the hooks can know of a connection whose start was not committed.
   if (end.connection.now == shard::announcement::stage::awaited)
@@ -56,7 +56,7 @@ void add_events_of_lost(reactor& on, std::string_view node,
     report_lost(on, node, end);
 }
 
-void publish_ordered(reactor& on, shard::presence_command&& report) {
+void publish_ordered(client_reactor& on, shard::presence_command&& report) {
   const auto& events = report.events;
   report.goes_by_topic =
     std::any_of(events.begin(), events.end(), [&on](const auto& event) {
@@ -70,7 +70,7 @@ void publish_ordered(reactor& on, shard::presence_command&& report) {
   on.outboxes().to_shard(shard, std::move(report));
 }
 
-void publish_unordered(reactor& on, shard::presence_command&& report) {
+void publish_unordered(client_reactor& on, shard::presence_command&& report) {
   auto& node = on.shared();
   for (auto& event : report.events) {
     auto shard = on.shard_of(report.client_id);

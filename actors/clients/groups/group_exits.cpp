@@ -1,8 +1,8 @@
 #include "actors/clients/groups/group_exits.hpp"
 
+#include "actors/clients/client_reactor.hpp"
 #include "actors/clients/session/subscription_handler.hpp"
 #include "actors/clients/session/subscriptions.hpp"
-#include "actors/shards/reactor.hpp"
 #include "protocol/hash.hpp"
 
 #include <utility>
@@ -57,7 +57,7 @@ void hand_groups_over(const session_view& member,
   });
 }
 
-void report_group_failure(reactor& on, protocol::outbound& x) {
+void report_group_failure(client_reactor& on, protocol::outbound& x) {
   x.search = {};
   if (!x.position)
     return;

@@ -16,7 +16,7 @@ void hand_groups_over(const session_view& member,
                       protocol::client_session& delivery, bool ends);
 /// Has the shard count a failed delivery of a group's message, which all
 /// members may then be offered again.
-void report_group_failure(reactor& on, protocol::outbound& x);
+void report_group_failure(client_reactor& on, protocol::outbound& x);
 /// Has a group's shard bind a QoS 2 message to a transient session, so that not
 /// even a crash gives it to another member [MQTT-4.8.2-5]. The session sends it
 /// when `group_taken` comes.

@@ -1,10 +1,10 @@
 #include "actors/clients/groups/group_lines.hpp"
 
+#include "actors/clients/client_reactor.hpp"
 #include "actors/clients/groups/member_choice.hpp"
 #include "actors/clients/groups/member_load.hpp"
 #include "actors/clients/groups/stall_watch.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
-#include "actors/shards/reactor.hpp"
 
 #include <algorithm>
 #include <bit>
@@ -137,7 +137,7 @@ void group_lines::recall(std::uint16_t shard, const std::string& share_name,
                          const shard::lease_terms& terms) {
   if (terms.member == 0)
     for (const auto& x : reactor_.shared().reactors)
-      x->post([on = x.get(), shard, share_name, filter] {
+      x->post([on = x, shard, share_name, filter] {
         on->stalls().recall(shard, share_name, filter);
       });
   const auto at =

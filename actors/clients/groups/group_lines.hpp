@@ -13,7 +13,7 @@
 
 namespace troupe::actors {
 
-class reactor;
+class client_reactor;
 
 /// Gives the stored messages of this reactor's shards to members, in order.
 /// When a message finds no room, it begins a line for its shard, group and
@@ -23,7 +23,7 @@ class group_lines {
 public:
   using time_point = line_credit::time_point;
 
-  explicit group_lines(reactor& on) : reactor_(on) {}
+  explicit group_lines(client_reactor& on) : reactor_(on) {}
 
   /// The shard gets the message back if its taker has no member on this node.
   /// @param failures  see `shard::group_failure_command`.
@@ -86,7 +86,7 @@ private:
   void serve_later();
   void serve();
 
-  reactor& reactor_;
+  client_reactor& reactor_;
   std::map<line_name, line, std::less<>> lines_;
   line_name last_served_;
   time_point next_review_ = shard::never;

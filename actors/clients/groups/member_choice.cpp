@@ -1,7 +1,7 @@
 #include "actors/clients/groups/member_choice.hpp"
 
+#include "actors/clients/client_reactor.hpp"
 #include "actors/clients/session/session.hpp"
-#include "actors/shards/reactor.hpp"
 #include "protocol/hash.hpp"
 
 #include <algorithm>
@@ -45,7 +45,7 @@ const group_member& find_least_loaded(const group_members& members,
   });
 }
 
-std::size_t choose_member(reactor& on, shared_group& group,
+std::size_t choose_member(client_reactor& on, shared_group& group,
                           const group_members& members,
                           const message_ptr& message, session* publisher) {
   auto& random = on.random();

@@ -1,6 +1,7 @@
 #pragma once
 // The strategies of shared subscriptions.
 
+#include "actors/options/mqtt_options.hpp"
 #include "actors/routing/batch.hpp"
 
 #include <cstddef>
@@ -9,14 +10,14 @@
 
 namespace troupe::actors {
 
-class reactor;
+class client_reactor;
 class session;
 
 /// The index in `members` of the member that gets `message`, according to
 /// `mqtt.shared_subscription_strategy`.
 /// @param members    must not be empty.
 /// @param publisher  has the group cursors to use; may be null.
-std::size_t choose_member(reactor& on, shared_group& group,
+std::size_t choose_member(client_reactor& on, shared_group& group,
                           const group_members& members,
                           const message_ptr& message, session* publisher);
 

@@ -12,7 +12,7 @@
 
 namespace troupe::actors {
 
-class reactor;
+class client_reactor;
 class session;
 
 struct hung_member {
@@ -31,7 +31,7 @@ public:
   static constexpr std::chrono::seconds hung_after =
     stall_detector::timeout_max;
 
-  explicit member_watch(reactor& on) : reactor_(on) {}
+  explicit member_watch(client_reactor& on) : reactor_(on) {}
 
   /// The client has joined a group. It is watched until its connection ends.
   void add(shard::client_ref who) {
@@ -53,7 +53,7 @@ private:
 
   void look_at(watched& member, session& its, std::vector<hung_member>& hung);
 
-  reactor& reactor_;
+  client_reactor& reactor_;
   std::map<std::uint64_t, watched> members_; ///< by `connection_number`
   mutable std::mutex mutex_;
   std::vector<hung_member> hung_; ///< guarded by `mutex_`

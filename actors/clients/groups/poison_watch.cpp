@@ -71,7 +71,7 @@ failing_receiver describe_receiver(const session& to,
 
 } // namespace
 
-poison_watch::poison_watch(reactor& on)
+poison_watch::poison_watch(client_reactor& on)
   : reactor_(on),
     table_(*on.shared().suspects) {}
 

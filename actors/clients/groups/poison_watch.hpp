@@ -13,7 +13,7 @@
 
 namespace troupe::actors {
 
-class reactor;
+class client_reactor;
 class session;
 struct ending;
 
@@ -24,7 +24,7 @@ inline constexpr std::string_view replay_mark = "$replay ";
 /// node has no message on trial. Belongs to its reactor's thread.
 class poison_watch final : private net::timing_wheel::timer {
 public:
-  explicit poison_watch(reactor& on);
+  explicit poison_watch(client_reactor& on);
 
   /// If not, the next two questions need not be asked.
   bool has_suspects() const noexcept { return table_.is_active(); }
@@ -118,7 +118,7 @@ private:
   std::optional<suspect_table::ruling> ruling_on(const suspect_id& id,
                                                  const protocol::message& what);
 
-  reactor& reactor_;
+  client_reactor& reactor_;
   suspect_table& table_;
   std::map<std::uint64_t, watched_session> watched_; ///< by `connection_number`
   std::map<std::uint64_t, withheld_batch> withheld_; ///< by `connection_number`

@@ -4,7 +4,6 @@
 #include "actors/clients/groups/group_lines.hpp"
 #include "actors/clients/groups/member_choice.hpp"
 #include "actors/clients/session/session.hpp"
-#include "actors/shards/shard_actor.hpp"
 
 #include <algorithm>
 #include <cassert>
@@ -135,7 +134,8 @@ void stall_watch::hand_over(session& from, verdict found) {
   });
   // Only their shards know whether the members on other nodes can take these.
   for (const auto& lease : leases) {
-    auto& home = reactor_.shared().shard_actors[std::get<0>(lease)]->here();
+    const auto& all = reactor_.shared().reactors;
+    auto& home = *all[std::get<0>(lease) % all.size()];
     home.post([&home, lease, is_overdue] {
       const auto& [shard, share_name, filter] = lease;
       home.groups().report_stall(shard, share_name, filter, is_overdue);

@@ -10,7 +10,7 @@
 
 namespace troupe::actors {
 
-class reactor;
+class client_reactor;
 class session;
 
 /// Watches the members on one reactor while they can be sent nothing. A message
@@ -19,7 +19,7 @@ class session;
 /// one member, and stays. Belongs to its reactor's thread.
 class stall_watch final : private net::timing_wheel::timer {
 public:
-  explicit stall_watch(reactor& on) : reactor_(on) {}
+  explicit stall_watch(client_reactor& on) : reactor_(on) {}
 
   /// Call if `member_load::begin_watch` has returned true.
   void add(shard::client_ref who);
@@ -40,7 +40,7 @@ private:
   void look_at(watched& member, session& its, stall_detector::duration elapsed);
   void hand_over(session& from, verdict found);
 
-  reactor& reactor_;
+  client_reactor& reactor_;
   std::vector<watched> members_;
   time_point looked_at_{};
 };

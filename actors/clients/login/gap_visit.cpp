@@ -14,8 +14,8 @@ namespace troupe::actors {
 
 namespace {
 
-std::vector<visited_client> visit_clients(reactor& on, std::uint16_t shard,
-                                          gap_kind kind) {
+std::vector<visited_client> visit_clients(client_reactor& on,
+                                          std::uint16_t shard, gap_kind kind) {
   std::vector<visited_client> found;
   const bool has_entries = kind == gap_kind::entries;
   on.clients().for_each_connection([&](connection& client) {
@@ -46,21 +46,20 @@ bool is_login_revoked(const connection& client,
 
 } // namespace
 
-void run_after_deliveries(reactor& home, reactor& on,
+void run_after_deliveries(client_reactor& home, client_reactor& on,
                           const std::function<void()>& task) {
   on.post([&home, &on, task] {
-    const auto marker =
-      on.questions().add(on.clients().whose(), [&on, task](client_event&) {
-        on.post(task);
-        return false;
-      });
+    const auto marker = on.questions().add([&on, task](client_event&) {
+      on.post(task);
+      return false;
+    });
     home.post([&home, marker] {
       home.router().to_client(marker, subscription_committed{});
     });
   });
 }
 
-void visit_after_gap(reactor& home, std::uint16_t shard, gap_kind kind,
+void visit_after_gap(client_reactor& home, std::uint16_t shard, gap_kind kind,
                      std::function<void(std::vector<visited_client>)> done) {
   struct progress {
     std::size_t reactors_left;
@@ -80,7 +79,7 @@ void visit_after_gap(reactor& home, std::uint16_t shard, gap_kind kind,
     });
 }
 
-void check_device_after_gap(reactor& home, client_ref who,
+void check_device_after_gap(client_reactor& home, client_ref who,
                             const std::string& client_id,
                             const std::function<void()>& postpone) {
   auto& node = home.shared();

@@ -101,7 +101,7 @@ struct login_surroundings {
   std::chrono::steady_clock::time_point stored_now; ///< as it is stored
   std::int64_t wall_ms;
   const tenant_table* tenants = nullptr; ///< null: there are none
-  bool has_devices = false;              ///< as `shared_state::has_devices`
+  bool has_devices = false;              ///< as `device_shared::has_devices`
   bool standby = false;                  ///< as `drain_gate::standby_refuses`
   bool clustered = false;
   /// The client's certificate is revoked. It is set only for `receive`.

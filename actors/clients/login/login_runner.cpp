@@ -25,7 +25,7 @@ constexpr std::string_view locked_elsewhere =
   "too many wrong passwords: try again later";
 
 /// Whether other nodes of the cluster refuse the client.
-bool is_locked_elsewhere(reactor& on, const auth::identity& who) {
+bool is_locked_elsewhere(client_reactor& on, const auth::identity& who) {
   const bool locked = shared_refusals{on.shared()}.refuse(
     auth::lockout_identity{who, on.access().authenticators}.view());
   if (locked)
@@ -36,7 +36,7 @@ bool is_locked_elsewhere(reactor& on, const auth::identity& who) {
 /// Only the answer of a back end or of the device registry shows which account
 /// a login is for. If that account is locked, the client does not learn whether
 /// its password was right.
-auth::chain_answer unless_account_is_locked(reactor& on,
+auth::chain_answer unless_account_is_locked(client_reactor& on,
                                             const auth::credentials& asked,
                                             auth::chain_answer answer) {
   if (!asked.password
@@ -97,7 +97,7 @@ auth::chain_answer unless_device_has_name(auth::chain_answer answer,
 
 /// Continues a login from any thread, unless it is over by then.
 template <class F>
-void post_to_login(reactor& on, client_ref who, F next) {
+void post_to_login(client_reactor& on, client_ref who, F next) {
   on.post([&on, who, next = std::move(next)] {
     if (auto* client = on.clients().connection_of(who))
       client->continue_login(next);
@@ -111,7 +111,8 @@ login::refusal refusal_of_locked() {
 
 } // namespace
 
-void log_lock(reactor& on, auth::locked whom, const auth::identity& who) {
+void log_lock(client_reactor& on, auth::locked whom,
+              const auth::identity& who) {
   log_client(
     on, who, log_level::warning, "login.locked",
     whom == auth::locked::user
@@ -121,13 +122,13 @@ void log_lock(reactor& on, auth::locked whom, const auth::identity& who) {
         "earlier login is temporarily limited to one attempt");
 }
 
-reactor& login_runner::here() const noexcept { return client_.here(); }
+client_reactor& login_runner::here() const noexcept { return client_.here(); }
 
 login_surroundings login_runner::surroundings() const {
   auto& shared = here().shared();
   return {.listener = client_.scope(),
           .access = here().access(),
-          .bans = here().bans(),
+          .bans = here().checks().bans(),
           .admission = shared.admission,
           .overload = here().overload(),
           .numbers = here().numbers(),

@@ -78,7 +78,7 @@ public:
   void accept(bool session_present);
 
 private:
-  reactor& here() const noexcept;
+  client_reactor& here() const noexcept;
   login_surroundings surroundings() const;
   progress carry_out(login::step&& next);
   progress carry_out(const login::refusal& x) { return refuse(x); }
@@ -109,6 +109,6 @@ private:
 };
 
 /// Logs that wrong passwords have locked a user or an address out.
-void log_lock(reactor& on, auth::locked whom, const auth::identity& who);
+void log_lock(client_reactor& on, auth::locked whom, const auth::identity& who);
 
 } // namespace troupe::actors

@@ -2,14 +2,13 @@
 
 #include "actors/clients/access/client_rewrites.hpp"
 #include "actors/clients/connection/connection.hpp"
+#include "actors/clients/events/client_origins.hpp"
 #include "actors/clients/events/presence_reports.hpp"
 #include "actors/clients/login/connect_queue.hpp"
 #include "actors/clients/login/fresh_claims.hpp"
 #include "actors/clients/login/login_runner.hpp"
 #include "actors/clients/session/session.hpp"
-#include "actors/operations/idle_reaper.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
-#include "actors/routing/origins.hpp"
 
 #include <algorithm>
 #include <exception>
@@ -82,9 +81,10 @@ login_runner::progress login_runner::handle(const claim_refused& x) {
   const auto& member = login_.account().membership;
   if (has_asked_for_place_) {
     member->give_place_up();
-  } else if (member && member->found_no_room()
-             && here().shared().reaper->ask_for_place(member->tenant().name(),
-                                                      client_.self())) {
+  } else if (auto* places = here().shared().places.load();
+             member && member->found_no_room() && places != nullptr
+             && places->ask_for_place(member->tenant().name(),
+                                      client_.self())) {
     has_asked_for_place_ = true;
     member->reserve_freed_place();
     return awaits_answer{};

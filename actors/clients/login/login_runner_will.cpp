@@ -4,9 +4,8 @@
 #include "actors/clients/access/response_topics.hpp"
 #include "actors/clients/connection/connection.hpp"
 #include "actors/clients/events/client_hooks.hpp"
+#include "actors/clients/events/client_origins.hpp"
 #include "actors/clients/login/login_runner.hpp"
-#include "actors/routing/origins.hpp"
-#include "actors/rules/validations.hpp"
 #include "devices/requests.hpp"
 #include "protocol/publish_rules.hpp"
 #include "protocol/requested_will.hpp"
@@ -70,7 +69,7 @@ base::result<void> rewrite_will(const connection& client,
 /// Runs the schema validations of the topic that the Will is going to have.
 /// @param mount  null if the topic gets no mountpoint.
 std::optional<validation_refusal>
-check_will_payload(reactor& on, const client_link& who,
+check_will_payload(client_reactor& on, const client_link& who,
                    const protocol::message& will, const topic_mount* mount) {
   auto topic = will.topic();
   if (const auto delayed = protocol::parse_delayed_topic(topic);

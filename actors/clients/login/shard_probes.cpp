@@ -1,7 +1,7 @@
 #include "actors/clients/login/shard_probes.hpp"
 
-#include "actors/shards/feed_consumer.hpp"
-#include "actors/shards/shard_actor.hpp"
+#include "actors/routing/routing_reactor.hpp"
+#include "actors/routing/shard_queries.hpp"
 
 #include <algorithm>
 
@@ -25,8 +25,7 @@ void shard_probes::advance() {
     };
     auto& open = probes_[i];
     if (begins)
-      open.question =
-        reactor_.questions().add(reactor_.clients().whose(), answered);
+      open.question = reactor_.questions().add(answered);
     if (!open.question)
       continue;
     // A probe can be lost like any request.
@@ -59,12 +58,8 @@ void shard_probes::send(std::uint16_t number) {
 }
 
 void shard_probes::inspect(std::uint16_t number) {
-  auto* const actor = reactor_.shared().shard_actors[number];
-  actor->here().post([this, actor, number] {
-    if (!actor->ended())
-      reactor_.post([this, number, heads = actor->consumer().heads()] {
-        note_heads(number, heads);
-      });
+  reactor_.shared().port->read_heads(number, [this, number](queue_heads heads) {
+    reactor_.post([this, number, heads] { note_heads(number, heads); });
   });
 }
 

@@ -9,7 +9,7 @@
 
 namespace troupe::actors {
 
-class reactor;
+class routing_reactor;
 struct queue_heads;
 
 /// A probe is a command without effect and a read behind it, which wait in the
@@ -21,7 +21,7 @@ public:
   /// changed for this long.
   static constexpr std::chrono::seconds stuck_after{45};
 
-  explicit shard_probes(reactor& on) : reactor_(on) {}
+  explicit shard_probes(routing_reactor& on) : reactor_(on) {}
 
   /// Begins a pass, or checks the shards that it waits for. Once a second.
   void advance();
@@ -47,7 +47,7 @@ private:
   void inspect(std::uint16_t number);
   void note_heads(std::uint16_t number, const queue_heads& heads);
 
-  reactor& reactor_;
+  routing_reactor& reactor_;
   std::vector<probe> probes_; ///< by shard; empty between passes
   std::uint64_t passes_ = 0;
 };

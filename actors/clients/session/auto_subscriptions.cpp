@@ -1,8 +1,8 @@
 #include "actors/clients/session/auto_subscriptions.hpp"
 
+#include "actors/clients/client_reactor.hpp"
 #include "actors/clients/connection/inside_door.hpp"
 #include "actors/queries/subscription_selection.hpp"
-#include "actors/shards/reactor.hpp"
 #include "actors/tenants/group_names.hpp"
 #include "auth/placeholders.hpp"
 

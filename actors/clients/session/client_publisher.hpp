@@ -15,7 +15,7 @@
 
 namespace troupe::actors {
 
-class reactor;
+class client_reactor;
 class session;
 struct validation_refusal;
 

@@ -220,8 +220,8 @@ void client_publisher::ask_again(session& owner) {
 void client_publisher::hurry(session& owner) {
   auto& on = owner.here();
   if (has_deferred_) { // This event follows the messages through the inbox.
-    const auto marker = on.questions().add(
-      on.clients().whose(), [&on, self = owner.self()](client_event&) {
+    const auto marker =
+      on.questions().add([&on, self = owner.self()](client_event&) {
         if (auto* waiting = on.clients().session_of(self)) {
           waiting->publisher().has_deferred_ = false;
           waiting->link().publications_committed();

@@ -13,7 +13,7 @@ inline void await_ack(client_link& to, protocol::client_session& delivery,
                       std::uint16_t packet_identifier) {
   if (delivery.retries()
       && delivery.note_written(packet_identifier, to.here().now()))
-    to.here().resend_later(to.self());
+    to.here().housekeeping().resend_later(to.self());
 }
 
 /// How `x` goes out, without its Packet Identifier.

@@ -1,7 +1,7 @@
 #include "actors/clients/session/receipt_reporter.hpp"
 
+#include "actors/clients/client_reactor.hpp"
 #include "actors/clients/session/subscriptions.hpp"
-#include "actors/shards/reactor.hpp"
 #include "devices/changes.hpp"
 #include "protocol/origin.hpp"
 

@@ -35,19 +35,11 @@ enum class send_reason : std::uint8_t {
 };
 using send_reasons = small_set<send_reason>;
 
+/// The other reasons are facts that the session reads anew at each `pump`.
 enum class send_event : std::uint8_t {
-  backlog_read,
-  scan_ended,
-  earlier_sent,
-  written,
-  acknowledged,
-  recovered,
-  committed,
-  unsubscribed,
-  acl_answered,
-  verdict,
-  bundle_sent,
-  acl_changed, ///< It ends no wait, but the queue has to be checked.
+  acl_answered, ///< It ends the reason `acl`.
+  bundle_sent,  ///< It ends the reason `bundle`.
+  acl_changed,  ///< It ends no wait, but the queue has to be checked.
 };
 
 enum class held_copies : std::uint8_t { none, above_qos0, all };
@@ -55,13 +47,11 @@ enum class held_copies : std::uint8_t { none, above_qos0, all };
 struct send_row {
   send_reason reason;
   std::array<held_copies, 5> holds; ///< by `copy_kind`
-  send_event ended_by;              ///< The session then sends what waits.
   std::string_view text;            ///< for traces
 };
 
 inline constexpr auto send_table = [] {
   using why = send_reason;
-  using event = send_event;
   constexpr auto no = held_copies::none;
   constexpr auto qos = held_copies::above_qos0;
   constexpr auto all = held_copies::all;
@@ -77,17 +67,17 @@ inline constexpr auto send_table = [] {
   return std::to_array<send_row>({
     //                  fresh     repeated  witness
     //                       queued    overdue
-    {why::backlog,     {all, no,  no,  no,  no},  event::backlog_read, "the queue is full, or earlier messages are still being read from storage"},
-    {why::retained,    {all, no,  no,  no,  no},  event::scan_ended,   "retained messages are being read"},
-    {why::earlier,     {all, all, all, no,  no},  event::earlier_sent, "earlier messages are queued"},
-    {why::socket,      {all, all, all, all, all}, event::written,      "the socket's buffer is full"},
-    {why::quota,       {qos, qos, all, no,  all}, event::acknowledged, "the send quota is used up"},
-    {why::recovery,    {qos, all, all, no,  all}, event::recovered,    "the QoS 2 messages from before a crash are being read"},
-    {why::commit,      {all, all, no,  no,  all}, event::committed,    "many QoS 2 states are not committed yet"},
-    {why::unsubscribe, {qos, all, no,  no,  all}, event::unsubscribed, "an UNSUBSCRIBE is not committed yet"},
-    {why::acl,         {no,  all, all, no,  all}, event::acl_answered, "the ACL has not answered yet"},
-    {why::trial,       {all, all, all, no,  no},  event::verdict,      "a possible poison message is being tested"},
-    {why::bundle,      {no,  all, all, no,  all}, event::bundle_sent,  "the copies of an earlier message are being sent"},
+    {why::backlog,     {all, no,  no,  no,  no},  "the queue is full, or earlier messages are still being read from storage"},
+    {why::retained,    {all, no,  no,  no,  no},  "retained messages are being read"},
+    {why::earlier,     {all, all, all, no,  no},  "earlier messages are queued"},
+    {why::socket,      {all, all, all, all, all}, "the socket's buffer is full"},
+    {why::quota,       {qos, qos, all, no,  all}, "the send quota is used up"},
+    {why::recovery,    {qos, all, all, no,  all}, "the QoS 2 messages from before a crash are being read"},
+    {why::commit,      {all, all, no,  no,  all}, "many QoS 2 states are not committed yet"},
+    {why::unsubscribe, {qos, all, no,  no,  all}, "an UNSUBSCRIBE is not committed yet"},
+    {why::acl,         {no,  all, all, no,  all}, "the ACL has not answered yet"},
+    {why::trial,       {all, all, all, no,  no},  "a possible poison message is being tested"},
+    {why::bundle,      {no,  all, all, no,  all}, "the copies of an earlier message are being sent"},
   });
   // clang-format on
 }();

@@ -14,7 +14,7 @@ namespace troupe::actors {
 namespace {
 
 protocol::client_session_options options_for(const client_link& link,
-                                             reactor& on,
+                                             client_reactor& on,
                                              std::uint16_t receive_maximum) {
   const auto& limits = link.limits();
   protocol::client_session_options options;
@@ -55,7 +55,7 @@ void fetch_in_flight(
 
 } // namespace
 
-session::session(caf::actor_config& config, reactor& on, setup&& from)
+session::session(caf::actor_config& config, client_reactor& on, setup&& from)
   : typed_pinned_actor(config, on),
     expiry_interval_(from.expiry_interval),
     connection_(from.link),

@@ -2,6 +2,7 @@
 // The live session of one Client Identifier.
 
 #include "actors/clients/client_info.hpp"
+#include "actors/clients/client_reactor.hpp"
 #include "actors/clients/groups/group_cursors.hpp"
 #include "actors/clients/session/backlog_merger.hpp"
 #include "actors/clients/session/checkpoint_writer.hpp"
@@ -17,7 +18,6 @@
 #include "actors/devices/topic_access.hpp"
 #include "actors/quotas/reply_credit.hpp"
 #include "actors/routing/quota_exemptions.hpp"
-#include "actors/shards/reactor.hpp"
 #include "devices/receipt.hpp"
 #include "protocol/client_session.hpp"
 #include "protocol/origin.hpp"
@@ -39,7 +39,7 @@ struct copy_facts;
 bool is_too_large(const client_link& to, const protocol::outbound& x);
 
 /// Lets a session send what waits, if it is still there.
-void pump_session(reactor& on, client_ref who);
+void pump_session(client_reactor& on, client_ref who);
 
 /// Whether the session's stored messages stay in their shards until its queue
 /// is empty, because the node is overloaded.
@@ -72,7 +72,7 @@ public:
     bool has_will = false;
     bool has_user = false; ///< other users cannot claim the session
   };
-  session(caf::actor_config& config, reactor& on, setup&& from);
+  session(caf::actor_config& config, client_reactor& on, setup&& from);
 
   const char* name() const override { return "session"; }
   session_view view() noexcept override {

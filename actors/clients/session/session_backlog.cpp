@@ -36,7 +36,7 @@ bool is_unwanted(const session_view& reader, catch_up& backlog,
 
 /// The bytes that backlogs may still bring into the node's queues. They stop at
 /// half of the bound, so that they get nobody disconnected.
-std::uint64_t room_for_backlogs(reactor& on) noexcept {
+std::uint64_t room_for_backlogs(client_reactor& on) noexcept {
   const auto& limits = on.overload_limits();
   const auto half = limits.node_bytes / 2;
   return half - std::min(half, waiting_on(on.shared(), limits).queued);
@@ -184,7 +184,7 @@ void session::handle(const fetched_page_ptr& found) {
 
 void session::checkpoint_soon() {
   if (extras_ && !std::exchange(extras_->checkpoint_due, true))
-    here().checkpoint_later(self_);
+    here().housekeeping().checkpoint_later(self_);
 }
 
 void session::checkpoint() {

@@ -20,8 +20,8 @@ namespace {
 /// Has the session's shard told when the shards have all that `who` published.
 /// It takes part itself, so that it has the release first.
 template <class Shards>
-void announce_departure(reactor& on, client_ref who, std::uint16_t own_shard,
-                        const Shards& waited_for) {
+void announce_departure(client_reactor& on, client_ref who,
+                        std::uint16_t own_shard, const Shards& waited_for) {
   const departure left{
     who, std::make_shared<std::atomic<std::size_t>>(waited_for.size() + 1),
     own_shard};

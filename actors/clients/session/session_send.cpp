@@ -33,7 +33,7 @@ has_device_topic(const protocol::message& message) noexcept {
   return topic.starts_with('$') && topic.starts_with(devices::things_prefix);
 }
 
-[[gnu::always_inline]] inline bool offers_withdrawn_job(reactor& on,
+[[gnu::always_inline]] inline bool offers_withdrawn_job(client_reactor& on,
                                                         const outbound& x) {
   return x.message && has_device_topic(*x.message)
          && is_withdrawn_offer(on.shared(), *x.message, on.message_now());
@@ -47,7 +47,7 @@ withdrawal_of(session& owner, const outbound& x, bool is_resent) {
 }
 
 [[gnu::always_inline]] inline bool
-has_expired_for_receivers(reactor& on, const protocol::message& x) {
+has_expired_for_receivers(client_reactor& on, const protocol::message& x) {
   return x.has_expiry()
          && x.expired(on.shared().downtime.for_expiry(x, on.message_now()));
 }
@@ -127,7 +127,7 @@ bool is_too_large(const client_link& to, const outbound& x) {
          > to.packet_limit();
 }
 
-void pump_session(reactor& on, client_ref who) {
+void pump_session(client_reactor& on, client_ref who) {
   if (auto* waiting = on.clients().session_of(who))
     on.clients().guarded(who, [&] { waiting->pump(); });
 }
@@ -304,7 +304,7 @@ void session::resend_overdue() {
   if (has_made_room)
     pump();
   if (rules_.keep_polling())
-    here().resend_later(self_);
+    here().housekeeping().resend_later(self_);
 }
 
 void session::deliver_streams() {

@@ -7,10 +7,11 @@ namespace troupe::actors {
 
 void session_sender::handle(send_event event,
                             const protocol::client_session& delivery) noexcept {
-  for (const auto& row : send_table)
-    if (row.ended_by == event)
-      lasting_ = lasting_ - send_reasons{row.reason};
-  if (event == send_event::acl_changed && delivery.queued() != 0) {
+  if (event == send_event::acl_answered)
+    lasting_ = lasting_ - send_reasons{send_reason::acl};
+  else if (event == send_event::bundle_sent)
+    lasting_ = lasting_ - send_reasons{send_reason::bundle};
+  else if (delivery.queued() != 0) {
     checks_queue_ = true;
     is_idle_ = false;
   }

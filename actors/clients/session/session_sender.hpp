@@ -5,6 +5,7 @@
 #include "auth/authorizer.hpp"
 #include "protocol/client_session.hpp"
 
+#include <cassert>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -72,8 +73,9 @@ public:
     is_idle_ = !waits_elsewhere && lasting_.empty() && !delivery.has_unsent();
   }
 
-  /// The reason holds until `handle` gets the event of its row.
+  /// The reason holds until `handle` gets its event.
   void begin(send_reason reason) noexcept {
+    assert(reason == send_reason::acl || reason == send_reason::bundle);
     lasting_ = lasting_ | send_reasons{reason};
     is_idle_ = false;
   }

@@ -10,12 +10,12 @@ namespace troupe::actors {
 
 class catch_up;
 class client_link;
-class reactor;
+class client_reactor;
 class subscriptions;
 
 /// Is valid for one call, so the parts of an idle session store none of it.
 struct session_view {
-  reactor& on;
+  client_reactor& on;
   client_link& client;
   subscriptions& filters;
   const std::string& client_id;

@@ -24,7 +24,8 @@ protocol::bytes_view stream_bytes(const std::string& text) noexcept {
 
 } // namespace
 
-stream_subscription::stream_subscription(reactor& on, shard::client_ref owner,
+stream_subscription::stream_subscription(client_reactor& on,
+                                         shard::client_ref owner,
                                          shard::subscription_record granted,
                                          stream_merger messages)
   : reactor_(on),

@@ -11,7 +11,7 @@
 
 namespace troupe::actors {
 
-class reactor;
+class client_reactor;
 
 /// Reads the stream's shards page by page, and tells the session
 /// when one has answered. Belongs to the session's reactor.
@@ -19,7 +19,7 @@ class stream_subscription
   : public std::enable_shared_from_this<stream_subscription> {
 public:
   /// @param granted  has no cursor.
-  stream_subscription(reactor& on, shard::client_ref owner,
+  stream_subscription(client_reactor& on, shard::client_ref owner,
                       shard::subscription_record granted,
                       stream_merger messages);
 
@@ -81,7 +81,7 @@ private:
   void with_session(F&& f);
   void warn(std::string_view cause, std::string_view text) const;
 
-  reactor& reactor_;
+  client_reactor& reactor_;
   shard::client_ref owner_;
   shard::subscription_record granted_;
   stream_merger messages_;

@@ -28,7 +28,7 @@ namespace {
 
 /// Tells the shards whether a stored group has members now.
 /// @param begins_grace  the shards have to store the group from now on.
-void report_on_single_node(reactor& on, const shared_group& group,
+void report_on_single_node(client_reactor& on, const shared_group& group,
                            bool begins_grace) {
   if (!begins_grace && !group.is_stored())
     return;
@@ -520,9 +520,9 @@ void subscription_handler::subscribe_group(const subscription_filter& parsed,
     });
 }
 
-void tell_shards_of(reactor& on, client_ref member, const shared_group& group,
-                    bool joins, subscription_requests::request* waits,
-                    bool is_ejected) {
+void tell_shards_of(client_reactor& on, client_ref member,
+                    const shared_group& group, bool joins,
+                    subscription_requests::request* waits, bool is_ejected) {
   const auto grace_s = joins || is_ejected ? on.mqtt().group_grace_s : 0;
   if (!on.shared().clustered()) {
     // A group's queue has to learn who has left.

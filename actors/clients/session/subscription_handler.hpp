@@ -20,8 +20,9 @@ namespace troupe::actors {
 /// Tells the shards that a client joins or leaves `group`.
 /// @param waits  for all of them in a cluster, if not null.
 /// @param is_ejected  it leaves because of a drain or the end of this node.
-void tell_shards_of(reactor& on, client_ref member, const shared_group& group,
-                    bool joins, subscription_requests::request* waits,
+void tell_shards_of(client_reactor& on, client_ref member,
+                    const shared_group& group, bool joins,
+                    subscription_requests::request* waits,
                     bool is_ejected = false);
 
 /// Checks each filter, changes the session's subscriptions, and keeps the
@@ -50,7 +51,7 @@ public:
   /// In a cluster: adds the route of a filter of the client's next SUBSCRIBE,
   /// and keeps it until that packet is answered.
   void prepare_route(std::string_view filter);
-  /// See `reactor::move_route`.
+  /// See `routing_reactor::move_route`.
   void move_routes();
   bool has_prepared_routes() const noexcept {
     return !prepared_routes_.empty();
@@ -109,7 +110,7 @@ public:
 private:
   using pending_request = subscription_requests::request;
 
-  reactor& here() const noexcept { return owner_.here(); }
+  client_reactor& here() const noexcept { return owner_.here(); }
   client_link& client() const noexcept { return owner_.view().client; }
   subscriptions& table() const noexcept { return owner_.view().filters; }
   bool is_durable() const noexcept { return owner_.view().is_durable; }

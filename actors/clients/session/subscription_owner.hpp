@@ -1,6 +1,7 @@
 #pragma once
 // What SUBSCRIBE and UNSUBSCRIBE need from a session.
 
+#include "actors/clients/client_reactor.hpp"
 #include "actors/clients/session/retained_reader.hpp"
 #include "actors/clients/session/session_view.hpp"
 #include "actors/clients/session/subscription_requests.hpp"
@@ -9,9 +10,9 @@
 namespace troupe::actors {
 
 /// The base of `session`, and all that `subscription_handler` sees of it.
-class subscription_owner : public pinned_actor {
+class subscription_owner : public pinned_on<client_reactor> {
 public:
-  using pinned_actor::pinned_actor;
+  using pinned_on::pinned_on;
 
   virtual session_view view() noexcept = 0;
   /// Names a request or a retained scan. The counter outlives them all, so a

@@ -1,10 +1,10 @@
 #include "actors/clients/session/subscriptions.hpp"
 
+#include "actors/clients/client_reactor.hpp"
 #include "actors/clients/connection/connection.hpp"
 #include "actors/clients/groups/group_lines.hpp"
 #include "actors/clients/groups/member_watch.hpp"
 #include "actors/clients/session/session.hpp"
-#include "actors/shards/reactor.hpp"
 
 #include <algorithm>
 #include <cassert>
@@ -15,7 +15,7 @@ namespace troupe::actors {
 namespace {
 
 /// After a change of the members, a waiting message may be another member's.
-void wake_waiters_of(reactor& on, const shared_group& group) {
+void wake_waiters_of(client_reactor& on, const shared_group& group) {
   reactor_set waiters = 0;
   for (const auto& member : *group.members.load())
     waiters |= member.load->take_waiters();
@@ -25,7 +25,7 @@ void wake_waiters_of(reactor& on, const shared_group& group) {
 /// A reactor has one route for all its subscriptions of a filter, which says
 /// whether they all have QoS 0. This follows one that comes or goes.
 /// @param slot  is in the list now.
-void update_route(reactor& on, filter_node& node, std::uint32_t slot,
+void update_route(client_reactor& on, filter_node& node, std::uint32_t slot,
                   bool is_qos0, bool adds) {
   const auto& list = node.list(on.index());
   if (list.size() == 1)
@@ -40,7 +40,7 @@ void update_route(reactor& on, filter_node& node, std::uint32_t slot,
   on.remove_route(node.text(), adds);
 }
 
-const void* index_key_of(reactor& on,
+const void* index_key_of(client_reactor& on,
                          const protocol::subscription_filter& what) {
   if (what.what == protocol::subscription_filter::kind::shared)
     return on.shared().index.find_group(what.share_name, what.filter);
@@ -53,7 +53,7 @@ std::size_t subscriptions::size() const noexcept {
   return plain_.size() + (groups_ ? groups_->active : 0);
 }
 
-bool subscriptions::contains(reactor& on,
+bool subscriptions::contains(client_reactor& on,
                              const protocol::subscription_filter& what) {
   if (what.what != protocol::subscription_filter::kind::shared)
     return find(on, what.filter) != nullptr;
@@ -62,7 +62,7 @@ bool subscriptions::contains(reactor& on,
 }
 
 protocol::qos
-subscriptions::granted_qos(reactor& on,
+subscriptions::granted_qos(client_reactor& on,
                            const protocol::subscription_filter& what) {
   const auto qos_of = [](const auto* x) {
     return x == nullptr ? protocol::qos::at_most_once
@@ -99,7 +99,7 @@ bool subscriptions::keeps_qos0(std::string_view topic) const {
 }
 
 std::vector<subscription_info>
-subscriptions::describe(reactor& on, std::string_view sent) const {
+subscriptions::describe(client_reactor& on, std::string_view sent) const {
   std::vector<subscription_info> all;
   all.reserve(sent.empty() ? size() : 0);
   const auto is_wanted = [&](const protocol::sent_filters_ptr& its) {
@@ -136,12 +136,12 @@ void subscriptions::set_sent_at(const void* key,
 }
 
 protocol::sent_filters_ptr
-subscriptions::sent_for(reactor& on,
+subscriptions::sent_for(client_reactor& on,
                         const protocol::subscription_filter& what) const {
   return rewritten_ ? sent_at(index_key_of(on, what)) : nullptr;
 }
 
-void subscriptions::set_sent(reactor& on,
+void subscriptions::set_sent(client_reactor& on,
                              const protocol::subscription_filter& what,
                              protocol::sent_filters_ptr sent) {
   assert(contains(on, what));
@@ -149,7 +149,7 @@ void subscriptions::set_sent(reactor& on,
 }
 
 void subscriptions::switch_shards(
-  reactor& on, const std::function<void(std::uint16_t)>& track) const {
+  client_reactor& on, const std::function<void(std::uint16_t)>& track) const {
   for (const auto& x : plain_) {
     if (has_backlog_for(x.options))
       on.for_each_source_of(x.node->text(), track);
@@ -173,7 +173,7 @@ void subscriptions::switch_shards(
   });
 }
 
-void subscriptions::clear(reactor& on) {
+void subscriptions::clear(client_reactor& on) {
   if (groups_) {
     for (const auto& x : *groups_)
       on.shared().index.forget(*x.group);
@@ -188,17 +188,16 @@ void subscriptions::clear(reactor& on) {
 
 // ---- subscriptions that are not shared -------------------------------------
 
-subscriptions::plain* subscriptions::find(reactor& on,
+subscriptions::plain* subscriptions::find(client_reactor& on,
                                           std::string_view filter) {
   const auto* node = on.shared().index.find(filter);
   return node == nullptr ? nullptr : plain_.find(node);
 }
 
-subscriptions::replaced subscriptions::subscribe(reactor& on, session& owner,
-                                                 std::string_view filter,
-                                                 packed_options options,
-                                                 std::uint32_t identifier,
-                                                 bool exclusive) {
+subscriptions::replaced
+subscriptions::subscribe(client_reactor& on, session& owner,
+                         std::string_view filter, packed_options options,
+                         std::uint32_t identifier, bool exclusive) {
   if (auto* x = find(on, filter)) {
     auto& list = x->node->list(on.index());
     const auto had = list.at(x->slot).identifier;
@@ -233,13 +232,13 @@ subscriptions::replaced subscriptions::subscribe(reactor& on, session& owner,
   return {};
 }
 
-void subscriptions::unsubscribe(reactor& on, plain& x) {
+void subscriptions::unsubscribe(client_reactor& on, plain& x) {
   set_sent_at(x.node, nullptr);
   remove_from_index(on, x);
   plain_.erase(x);
 }
 
-void subscriptions::remove_from_index(reactor& on, const plain& x) {
+void subscriptions::remove_from_index(client_reactor& on, const plain& x) {
   auto& list = x.node->list(on.index());
   update_route(on, *x.node, x.slot, (x.options & 3U) == 0, false);
   if (auto* other = list.remove(x.slot))
@@ -264,21 +263,21 @@ bool subscriptions::has_exclusive() const noexcept {
 // ---- shared subscriptions --------------------------------------------------
 
 subscriptions::membership*
-subscriptions::find_membership(reactor& on, std::string_view share_name,
+subscriptions::find_membership(client_reactor& on, std::string_view share_name,
                                std::string_view filter) {
   if (!groups_)
     return nullptr;
   return groups_->find(on.shared().index.find_group(share_name, filter));
 }
 
-void subscriptions::report_queue(reactor& on, std::size_t length,
+void subscriptions::report_queue(client_reactor& on, std::size_t length,
                                  std::size_t bytes, bool seeks_witness) {
   groups_->load->set_queue(length, bytes);
   groups_->load->set_seeks_witness(seeks_witness);
   on.groups().wake(groups_->load->take_due_waiters());
 }
 
-void subscriptions::report_limits(reactor& on, client_ref who) {
+void subscriptions::report_limits(client_reactor& on, client_ref who) {
   if (!groups_)
     return;
   const auto* client = on.clients().connection_of(who);
@@ -292,7 +291,7 @@ void subscriptions::report_limits(reactor& on, client_ref who) {
   on.groups().wake(groups_->load->take_due_waiters());
 }
 
-subscriptions::joined subscriptions::join(reactor& on,
+subscriptions::joined subscriptions::join(client_reactor& on,
                                           std::string_view share_name,
                                           std::string_view filter,
                                           const group_member& member) {
@@ -322,7 +321,7 @@ subscriptions::joined subscriptions::join(reactor& on,
 }
 
 const subscriptions::membership*
-subscriptions::leave(reactor& on, std::string_view share_name,
+subscriptions::leave(client_reactor& on, std::string_view share_name,
                      std::string_view filter, client_ref who) {
   auto* x = find_membership(on, share_name, filter);
   if (x == nullptr || x->left)
@@ -331,7 +330,8 @@ subscriptions::leave(reactor& on, std::string_view share_name,
   return x;
 }
 
-void subscriptions::leave_group(reactor& on, membership& x, client_ref who) {
+void subscriptions::leave_group(client_reactor& on, membership& x,
+                                client_ref who) {
   x.left = true;
   set_sent_at(x.group, nullptr);
   --groups_->active;

@@ -15,7 +15,7 @@
 
 namespace troupe::actors {
 
-class reactor;
+class client_reactor;
 
 /// Owns the session's entries in the node's `subscription_index` and keeps the
 /// two in step. Filters include the client's mountpoint. `on` is always the
@@ -47,9 +47,9 @@ public:
   };
 
   std::size_t size() const noexcept;
-  bool contains(reactor& on, const protocol::subscription_filter& what);
+  bool contains(client_reactor& on, const protocol::subscription_filter& what);
   /// QoS 0 if there is no such subscription.
-  protocol::qos granted_qos(reactor& on,
+  protocol::qos granted_qos(client_reactor& on,
                             const protocol::subscription_filter& what);
   /// Whether any subscription matches `topic`.
   bool matches(std::string_view topic) const;
@@ -76,30 +76,30 @@ public:
   /// Whether one with `subscription_options::keeps_qos0` does.
   bool keeps_qos0(std::string_view topic) const;
   /// @param sent  if not empty, only the rewritten ones that it has led to.
-  std::vector<subscription_info> describe(reactor& on,
+  std::vector<subscription_info> describe(client_reactor& on,
                                           std::string_view sent = {}) const;
   /// Null unless a rewrite rule has made the subscription.
   protocol::sent_filters_ptr
-  sent_for(reactor& on, const protocol::subscription_filter& what) const;
+  sent_for(client_reactor& on, const protocol::subscription_filter& what) const;
   /// The subscription must exist.
-  void set_sent(reactor& on, const protocol::subscription_filter& what,
+  void set_sent(client_reactor& on, const protocol::subscription_filter& what,
                 protocol::sent_filters_ptr sent);
   bool has_rewritten() const noexcept { return rewritten_ != nullptr; }
   /// Tells the shards of a split of the routes and groups, and calls `track`
   /// for each shard that stores messages of another subscription.
-  void switch_shards(reactor& on,
+  void switch_shards(client_reactor& on,
                      const std::function<void(std::uint16_t)>& track) const;
   /// Removes everything from the index. Call `leave_all` first.
-  void clear(reactor& on);
+  void clear(client_reactor& on);
 
   // ---- subscriptions that are not shared -----------------------------------
 
-  plain* find(reactor& on, std::string_view filter);
-  replaced subscribe(reactor& on, session& owner, std::string_view filter,
-                     packed_options options, std::uint32_t identifier,
-                     bool exclusive);
+  plain* find(client_reactor& on, std::string_view filter);
+  replaced subscribe(client_reactor& on, session& owner,
+                     std::string_view filter, packed_options options,
+                     std::uint32_t identifier, bool exclusive);
   /// @param x  a result of `find`.
-  void unsubscribe(reactor& on, plain& x);
+  void unsubscribe(client_reactor& on, plain& x);
   /// The session's entry in the list of `node` has moved to `slot`.
   void moved(const filter_node& node, std::uint32_t slot) noexcept;
   bool has_exclusive() const noexcept;
@@ -137,7 +137,7 @@ public:
           f(x);
   }
   /// Tells the senders of its groups how long the session's queue is now.
-  void report_queue(reactor& on, std::size_t length, std::size_t bytes,
+  void report_queue(client_reactor& on, std::size_t length, std::size_t bytes,
                     bool seeks_witness);
   /// The client has acknowledged a message. It must have groups.
   void note_ack(member_load::time_point now) noexcept {
@@ -146,20 +146,20 @@ public:
   /// The session must have groups.
   member_load& load() const noexcept { return *groups_->load; }
   /// Tells them the limits of that queue.
-  void report_limits(reactor& on, client_ref who);
+  void report_limits(client_reactor& on, client_ref who);
   struct joined {
     shared_group* group;
     replaced before;
   };
-  joined join(reactor& on, std::string_view share_name, std::string_view filter,
-              const group_member& member);
+  joined join(client_reactor& on, std::string_view share_name,
+              std::string_view filter, const group_member& member);
   /// The group stays valid until `clear`, for the messages in flight.
   /// @returns null if the session is not a member.
-  const membership* leave(reactor& on, std::string_view share_name,
+  const membership* leave(client_reactor& on, std::string_view share_name,
                           std::string_view filter, client_ref who);
   /// Leaves each group, and then calls `f(const shared_group&)` for it.
   template <class F>
-  void leave_all(reactor& on, client_ref who, F&& f) {
+  void leave_all(client_reactor& on, client_ref who, F&& f) {
     if (!groups_)
       return;
     for (auto& x : *groups_)
@@ -182,10 +182,10 @@ private:
 
   protocol::sent_filters_ptr sent_at(const void* key) const;
   void set_sent_at(const void* key, protocol::sent_filters_ptr sent);
-  membership* find_membership(reactor& on, std::string_view share_name,
+  membership* find_membership(client_reactor& on, std::string_view share_name,
                               std::string_view filter);
-  void leave_group(reactor& on, membership& x, client_ref who);
-  static void remove_from_index(reactor& on, const plain& x);
+  void leave_group(client_reactor& on, membership& x, client_ref who);
+  static void remove_from_index(client_reactor& on, const plain& x);
 
   keyed_list<plain, &plain::node> plain_;
   std::unique_ptr<group_list> groups_; ///< null: it never joined a group

@@ -1,7 +1,7 @@
 #include "actors/routing/metadata/record_board.hpp"
 
 #include "actors/routing/answer_box.hpp"
-#include "actors/shards/reactor.hpp"
+#include "actors/routing/routing_reactor.hpp"
 
 #include <algorithm>
 #include <cassert>

@@ -16,7 +16,7 @@
 
 namespace troupe::actors {
 
-struct shared_state;
+struct routing_shared;
 
 /// As this node's feed or replica of shard 0 has them, so other nodes may have
 /// newer ones. Works alike on a node that is alone. Thread-safe unless said
@@ -38,7 +38,7 @@ public:
   };
   static constexpr std::chrono::seconds patience{5};
 
-  explicit record_board(shared_state& of) : of_(of) {}
+  explicit record_board(routing_shared& of) : of_(of) {}
   record_board(const record_board&) = delete;
   record_board& operator=(const record_board&) = delete;
 
@@ -116,7 +116,7 @@ private:
   };
   void give_up();
 
-  shared_state& of_;
+  routing_shared& of_;
   mutable std::mutex mutex_;
   shard::shared_records::table all_; ///< guarded by mutex_
   base::packed_map packed_;          ///< guarded by mutex_

@@ -1,7 +1,7 @@
 #include "actors/routing/metadata/skipped_downtime.hpp"
 
 #include "actors/routing/origins.hpp"
-#include "actors/shards/shared_state.hpp"
+#include "actors/routing/routing_shared.hpp"
 #include "protocol/origin.hpp"
 
 #include <algorithm>

@@ -13,7 +13,7 @@
 
 namespace troupe::actors {
 
-struct shared_state;
+struct routing_shared;
 
 /// A node cannot tell a long stop from a wrong clock. The shards' time
 /// therefore decides what is deleted, and the wall clock what is delivered. A
@@ -27,7 +27,7 @@ public:
   /// shards' time and the wall clock's lead after that start, in milliseconds.
   static constexpr std::string_view record_key = "clock-skip";
 
-  explicit skipped_downtime(shared_state& node) : node_(node) {}
+  explicit skipped_downtime(routing_shared& node) : node_(node) {}
 
   /// Follows that record and the `shard::clock_history`. Call it once, before
   /// the node starts.
@@ -48,7 +48,7 @@ private:
   std::chrono::milliseconds skipped_since(const protocol::message& x) const;
   void update(std::string_view key, const std::string& value);
 
-  shared_state& node_;
+  routing_shared& node_;
   std::atomic<bool> is_active_{false};
   std::atomic<std::int64_t> resumed_ms_{0};
   mutable std::mutex mutex_; ///< guards the next two

@@ -1,7 +1,6 @@
 #include "actors/shards/backup/backup_cut.hpp"
 
 #include "actors/backup/fetched_rows.hpp"
-#include "actors/node.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/shards/shard_actor.hpp"
 #include "protocol/safe_text.hpp"
@@ -107,20 +106,19 @@ std::optional<shard::node_life> backup_cut::running_on(shard_actor& witness) {
   return record ? live_holder(witness, record->value) : std::nullopt;
 }
 
-backup_cut::backup_cut(node& local, std::function<bool()> wait)
+backup_cut::backup_cut(shared_state& local, std::function<bool()> wait)
   : node_(local),
     wait_(std::move(wait)) {}
 
 backup_cut::~backup_cut() {
   if (!sources_.empty())
-    post_to_shards(node_.shared(),
-                   [](shard_actor& actor) { actor.backup().release(); });
+    post_to_shards(node_, [](shard_actor& actor) { actor.backup().release(); });
   if (reserved_)
     put_record(std::nullopt, shard::put_record_command::any, now() + pause_max);
 }
 
 backup_cut::time_point backup_cut::now() const {
-  return node_.options().world.now();
+  return node_.options.world.now();
 }
 
 bool backup_cut::wait_until(time_point deadline,
@@ -134,7 +132,7 @@ bool backup_cut::wait_until(time_point deadline,
 }
 
 std::string backup_cut::record_value(bool paused) const {
-  return std::to_string(static_cast<std::uint32_t>(node_.options().life))
+  return std::to_string(static_cast<std::uint32_t>(node_.options.life))
          + std::string{paused ? paused_suffix : ""};
 }
 
@@ -145,18 +143,18 @@ bool backup_cut::put_record(std::optional<std::string> value,
     std::atomic<bool> arrived{false};
   };
   const auto shared_reply = std::make_shared<reply>();
-  node_.shared().records.put(
-    std::string{record_key}, std::move(value), expected,
-    [shared_reply](record_board::answer answer) {
-      shared_reply->done = answer.what == record_board::outcome::done;
-      shared_reply->arrived = true;
-    });
+  node_.records.put(std::string{record_key}, std::move(value), expected,
+                    [shared_reply](record_board::answer answer) {
+                      shared_reply->done =
+                        answer.what == record_board::outcome::done;
+                      shared_reply->arrived = true;
+                    });
   return wait_until(deadline, [&] { return shared_reply->arrived.load(); })
          && shared_reply->done;
 }
 
 base::result<void> backup_cut::reserve() {
-  auto& shared = node_.shared();
+  auto& shared = node_;
   if (shared.cut_off.load())
     return backup_without_majority();
   struct reading {
@@ -186,7 +184,7 @@ base::result<void> backup_cut::reserve() {
       "another backup is under way on " + who
         + "; wait until it has finished, or until that node is declared dead"};
   };
-  if (found->holder && *found->holder != node_.options().life)
+  if (found->holder && *found->holder != node_.options.life)
     return busy("node number "
                 + std::to_string(shard::node_of(*found->holder)));
   reserved_ = put_record(record_value(false), found->revision, deadline);
@@ -204,13 +202,13 @@ base::result<void> backup_cut::reserve() {
 std::string backup_cut::name_source(std::size_t number) const {
   const auto source = sources_[number];
   return "shard " + std::to_string(number)
-         + (source == 0 || source == shard::node_of(node_.options().life)
+         + (source == 0 || source == shard::node_of(node_.options.life)
               ? ""
               : " on node number " + std::to_string(source));
 }
 
 void backup_cut::choose_sources() {
-  const auto& shared = node_.shared();
+  const auto& shared = node_;
   const auto self = shard::node_of(shared.options.life);
   // A local replica may lag or be on its way out, so every second attempt takes
   // the rows from the leaders.
@@ -229,7 +227,7 @@ std::optional<std::uint64_t> backup_cut::ask_all(backup_step step,
   std::vector<std::shared_ptr<awaited_reply>> all;
   all.reserve(sources_.size());
   for (std::size_t i = 0; i < sources_.size(); ++i)
-    all.push_back(ask_source(node_.shared(), i, sources_[i], {.step = step}));
+    all.push_back(ask_source(node_, i, sources_[i], {.step = step}));
   wait_until(deadline, [&] {
     return std::all_of(all.begin(), all.end(),
                        [](const auto& one) { return one->arrived.load(); });
@@ -268,7 +266,7 @@ bool backup_cut::cut_during_pause(std::chrono::milliseconds& took) {
       is_cut = try_cut(deadline);
   else
     obstacle_ = "the pause was not committed in time";
-  set_paused(node_.shared(), false); // so that this node can propose the end
+  set_paused(node_, false); // so that this node can propose the end
   const bool resumed = put_record(record_value(false), any, deadline);
   took = resumed ? std::chrono::ceil<std::chrono::milliseconds>(now() - began)
                  : pause_max;
@@ -282,7 +280,7 @@ base::result<cluster_snapshot> backup_cut::take() {
     ++attempts_;
     if (snapshot.attempts++ != 0)
       wait_until(now() + backup_retry_delay, [] { return false; });
-    if (node_.shared().cut_off.load())
+    if (node_.cut_off.load())
       return backup_without_majority();
     // An idle cluster needs no pause. In a busy one, this writes most changed
     // rows and waits for elections before any client is delayed.
@@ -318,7 +316,7 @@ base::result<cluster_snapshot> backup_cut::take() {
 backup_reply backup_cut::fetch(std::uint16_t number, std::uint8_t family,
                                const std::string& first_key) {
   const auto awaited = ask_source(
-    node_.shared(), number, sources_[number],
+    node_, number, sources_[number],
     {.step = backup_step::read, .family = family, .first_key = first_key});
   const auto lost = [&](const std::string& why) {
     return backup_source_lost{name_source(number) + ' ' + why};

@@ -16,7 +16,6 @@
 
 namespace troupe::actors {
 
-class node;
 class shard_actor;
 struct shared_state;
 
@@ -61,7 +60,7 @@ public:
 
   /// @param wait  lets about a millisecond pass, and returns false if the
   ///              backup is to be given up.
-  backup_cut(node& local, std::function<bool()> wait);
+  backup_cut(shared_state& local, std::function<bool()> wait);
   /// Frees the captured rows, and lets other nodes make backups again.
   ~backup_cut();
   backup_cut(const backup_cut&) = delete;
@@ -98,7 +97,7 @@ private:
   backup_reply fetch(std::uint16_t number, std::uint8_t family,
                      const std::string& first_key);
 
-  node& node_;
+  shared_state& node_;
   std::function<bool()> wait_;
   bool reserved_ = false;
   bool given_up_ = false;

@@ -1,6 +1,7 @@
 #include "admin/operations/cluster/upgrade.hpp"
 
 #include "actors/operations/shard_barrier.hpp"
+#include "actors/operations/version_steps.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_services.hpp"

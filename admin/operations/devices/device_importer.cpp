@@ -1,6 +1,7 @@
 #include "admin/operations/devices/device_importer.hpp"
 
 #include "actors/devices/device_catalog.hpp"
+#include "actors/shards/shared_state.hpp"
 #include "admin/operations/devices/device_lookups.hpp"
 #include "admin/operations/devices/device_placement.hpp"
 #include "admin/operations/errors.hpp"

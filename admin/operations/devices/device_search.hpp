@@ -10,6 +10,10 @@
 #include <string>
 #include <vector>
 
+namespace troupe::actors {
+struct shared_state;
+} // namespace troupe::actors
+
 namespace troupe::admin {
 
 /// Scans the narrowest index that the filter allows, and checks the rest of the

@@ -70,7 +70,7 @@ struct backup_cluster {
   snapshot_content back_up_lagging_node() {
     const auto leader = all.leader(0);
     const auto lagging = leader % three_nodes::count + 1;
-    backup_cut cut{all.running_node(lagging), waiting()};
+    backup_cut cut{all.running_node(lagging).shared(), waiting()};
     BOOST_REQUIRE(static_cast<bool>(cut.reserve()));
     all.hold_back(lagging);
     auto& device = all.connect(
@@ -138,7 +138,7 @@ BOOST_FIXTURE_TEST_CASE(a_backup_without_the_pause_is_noticed, backup_cluster) {
 
 BOOST_FIXTURE_TEST_CASE(only_a_busy_cluster_is_paused, backup_cluster) {
   all.advance(1s);
-  backup_cut cut{all.running_node(1), waiting()};
+  backup_cut cut{all.running_node(1).shared(), waiting()};
   BOOST_REQUIRE(static_cast<bool>(cut.reserve()));
   BOOST_TEST(cut.take()->pause.count() == 0);
   auto& publisher = publish_at_each_step(2);
@@ -185,7 +185,7 @@ BOOST_FIXTURE_TEST_CASE(a_leader_may_die_at_each_step_of_the_cut,
       BOOST_REQUIRE(publisher.completed == 1U);
       const auto load = std::exchange(each_step, {});
       {
-        backup_cut cut{all.running_node(survivor), waiting()};
+        backup_cut cut{all.running_node(survivor).shared(), waiting()};
         BOOST_REQUIRE(static_cast<bool>(cut.reserve()));
         int steps = 0;
         each_step = [&] {
@@ -207,9 +207,9 @@ BOOST_FIXTURE_TEST_CASE(a_leader_may_die_at_each_step_of_the_cut,
 }
 
 BOOST_FIXTURE_TEST_CASE(a_cluster_makes_one_backup_at_a_time, backup_cluster) {
-  backup_cut second{all.running_node(2), waiting()};
+  backup_cut second{all.running_node(2).shared(), waiting()};
   {
-    backup_cut first{all.running_node(1), waiting()};
+    backup_cut first{all.running_node(1).shared(), waiting()};
     BOOST_REQUIRE(static_cast<bool>(first.reserve()));
     const auto refused = second.reserve();
     BOOST_REQUIRE(!refused);
@@ -225,7 +225,7 @@ BOOST_FIXTURE_TEST_CASE(a_dead_node_does_not_block_later_backups,
     std::string{backup_cut::record_key},
     std::to_string(static_cast<std::uint32_t>(first.options().life)), 0, {});
   all.advance(100ms);
-  backup_cut cut{all.running_node(2), waiting()};
+  backup_cut cut{all.running_node(2).shared(), waiting()};
   BOOST_TEST(!cut.reserve());
   all.kill(1);
   all.advance(3s);
@@ -237,7 +237,7 @@ BOOST_FIXTURE_TEST_CASE(a_dead_node_does_not_block_later_backups,
 
 BOOST_FIXTURE_TEST_CASE(a_node_without_a_majority_makes_no_backup,
                         backup_cluster) {
-  backup_cut cut{all.running_node(1), waiting()};
+  backup_cut cut{all.running_node(1).shared(), waiting()};
   BOOST_REQUIRE(static_cast<bool>(cut.reserve()));
   all.cut(1);
   const auto snapshot = cut.take();
@@ -248,7 +248,7 @@ BOOST_FIXTURE_TEST_CASE(a_node_without_a_majority_makes_no_backup,
 BOOST_FIXTURE_TEST_CASE(an_edge_node_backs_up_a_busy_cluster_despite_losses,
                         placed_backup_cluster) {
   {
-    backup_cut cut{all.running_node(edge), waiting()};
+    backup_cut cut{all.running_node(edge).shared(), waiting()};
     BOOST_REQUIRE(static_cast<bool>(cut.reserve()));
     publish_at_each_step(1);
     const auto snapshot = cut.take();
@@ -279,7 +279,7 @@ BOOST_FIXTURE_TEST_CASE(a_backup_prefers_the_replicas_of_its_own_node,
   for (std::uint16_t i = 0; i < backup_shards; ++i)
     local += all.has_replica(node, i) ? 1 : 0;
   all.advance(1s);
-  backup_cut cut{all.running_node(node), waiting()};
+  backup_cut cut{all.running_node(node).shared(), waiting()};
   BOOST_REQUIRE(static_cast<bool>(cut.reserve()));
   const auto snapshot = cut.take();
   BOOST_REQUIRE(static_cast<bool>(snapshot));
@@ -289,7 +289,7 @@ BOOST_FIXTURE_TEST_CASE(a_backup_prefers_the_replicas_of_its_own_node,
 
 BOOST_FIXTURE_TEST_CASE(another_cut_replaces_a_source_that_has_died,
                         placed_backup_cluster) {
-  backup_cut cut{all.running_node(edge), waiting()};
+  backup_cut cut{all.running_node(edge).shared(), waiting()};
   BOOST_REQUIRE(static_cast<bool>(cut.reserve()));
   const auto first = cut.take();
   BOOST_REQUIRE(static_cast<bool>(first));
@@ -303,7 +303,7 @@ BOOST_FIXTURE_TEST_CASE(another_cut_replaces_a_source_that_has_died,
 
 BOOST_FIXTURE_TEST_CASE(captured_rows_outlast_the_move_of_their_replica,
                         placed_backup_cluster) {
-  backup_cut cut{all.running_node(edge), waiting()};
+  backup_cut cut{all.running_node(edge).shared(), waiting()};
   BOOST_REQUIRE(static_cast<bool>(cut.reserve()));
   const auto snapshot = cut.take();
   BOOST_REQUIRE(static_cast<bool>(snapshot));

@@ -1,6 +1,7 @@
 #include "tests/cluster/members/three_nodes.hpp"
 
 #include "actors/clients/connection/connection.hpp"
+#include "actors/operations/version_steps.hpp"
 #include "actors/shards/node_storage.hpp"
 #include "actors/shards/shard_actor.hpp"
 #include "cluster/members/growth.hpp"

@@ -1,5 +1,6 @@
 // Finalizing while nodes die, and checksums of replicas under load.
 
+#include "actors/operations/version_steps.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/shards/node_storage.hpp"
 #include "actors/shards/shard_actor.hpp"

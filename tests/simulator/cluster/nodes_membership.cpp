@@ -1,5 +1,6 @@
 // Founding a simulated cluster, and changing its version, members and voters.
 
+#include "actors/operations/version_steps.hpp"
 #include "actors/shards/reactor.hpp"
 #include "actors/shards/shard_actor.hpp"
 #include "cluster/members/growth.hpp"

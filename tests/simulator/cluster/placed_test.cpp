@@ -205,7 +205,7 @@ void an_edge_node_makes_a_backup(stage& on) {
     return on.sound();
   };
   {
-    backup_cut cut{on.cluster().on(edge).node(), load};
+    backup_cut cut{on.cluster().on(edge).node().shared(), load};
     if (!cut.reserve())
       return on.violated("live", "the backup cannot begin");
     is_taking = true;
