@@ -232,7 +232,6 @@ class History:
         self.is_cluster = False
         # One shard has no exception to I13. None: the number of shards is not known.
         self.sharded_since: float | None = None
-        self.ordered_since = 0.0  # Earlier messages met a cluster version without I13 and I14.
         self.recalls = Recalls()
         self.long_waits: list[LongWait] = []
         self.rejections: list[Rejection] = []

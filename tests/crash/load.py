@@ -43,7 +43,6 @@ class Workload:
     steady_streams: int = 3  # see steady.py
     steady_interval: float = 0.2
     steady_homes: tuple[str, ...] = ()  # the addresses of their clients; by default, all
-    probes_order: bool = True  # see `make_order_clients`
     thing_topics: bool = False  # Clients use AWS IoT's topics with names that are not registered.
 
 
@@ -193,9 +192,8 @@ def make_clients(world: World, workload: Workload) -> list[Role]:
         clients.append(Reader(world, f"reader{r}", "state/#", retained))
     if workload.qos0_subscribers:
         clients += make_qos0_clients(world, workload.qos0_subscribers, workload.publish_interval)
-    if workload.probes_order:
-        clients += make_order_clients(world, workload.publish_interval)
-        clients += make_doors(world, workload.publish_interval)
+    clients += make_order_clients(world, workload.publish_interval)
+    clients += make_doors(world, workload.publish_interval)
     if workload.thing_topics:
         clients += make_thing_clients(world, workload.publish_interval)
     clients += make_streams(world, workload.steady_streams, workload.steady_homes,

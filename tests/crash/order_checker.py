@@ -55,8 +55,7 @@ class OrderChecker:
             first = {x.number: x for x in reversed(deliveries)}
             found += [Arrival(topic, topic.publications[x.number - 1], x)
                       for x in first.values() if x.qos and not x.retain]
-        return sorted((x for x in found if x.publication.sent >= self.history.ordered_since),
-                      key=lambda x: x.delivery.time)
+        return sorted(found, key=lambda x: x.delivery.time)
 
     def violated(self, invariant: str, member: Member, late: Arrival, early: Arrival) -> None:
         self.reordered += 1

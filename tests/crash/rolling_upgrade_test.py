@@ -16,38 +16,29 @@ from collections.abc import AsyncIterator
 
 from tests.crash import device_load, steady
 from tests.crash.cluster_nodes import Member, ProxiedCluster, Shape
-from tests.crash.history import FOREVER
 from tests.crash.scenario import WORKLOAD, Scenario, main
 from tests.crash.scene import Scene
 from tests.support import placement
-from tests.support.versions import NEW, PREVIOUS_PROGRAM, newest_version_of
+from tests.support.versions import AS_OLD, PREVIOUS_PROGRAM
 
 PAUSE_MAX = 3.0  # seconds
-UNLOGGED_SINCE = 6  # the cluster version with which messages avoid the log
-OLD_SHARDS = 16  # so that both programs lead; it was the default up to cluster version 10
-ORDERED_SINCE = 10  # the cluster version with I13 and I14
+OLD_SHARDS = 16  # so that both programs lead
 
 
 class RollingUpgrade(Scenario):
     shape = Shape(3)
     founding_shards = shards = OLD_SHARDS  # at the first start, and during the upgrade
     settings = ("cluster.drain_wait=0s", *device_load.SETTINGS)
-    # The programs up to cluster version 8 may repeat a QoS 0 message to a resumed session.
-    # Those up to version 9 may take a PUBLISH before an earlier SUBSCRIBE.
-    workload = dataclasses.replace(WORKLOAD, thing_topics=True, qos0_subscribers=0,
-                                   probes_order=False)
+    workload = dataclasses.replace(WORKLOAD, thing_topics=True)
 
     def prepare(self, cluster: ProxiedCluster) -> None:
         self.steps: list[tuple[str, float, float, str]] = []  # name, beginning, end, node
-        self.old_version = newest_version_of(PREVIOUS_PROGRAM) if PREVIOUS_PROGRAM else NEW - 1
-        if self.old_version < ORDERED_SINCE:
-            self.history.ordered_since = FOREVER
         for member in cluster.members:
             self.install(member, old=True)
 
     def install(self, member: Member, old: bool) -> None:
         member.program = PREVIOUS_PROGRAM if old else None
-        held = () if PREVIOUS_PROGRAM else (f"cluster.max_version={self.old_version}",)
+        held = () if PREVIOUS_PROGRAM else (AS_OLD,)
         member.own_settings = (*held, f"shards.count={self.founding_shards}") if old else ()
 
     @contextlib.asynccontextmanager
@@ -76,9 +67,6 @@ class RollingUpgrade(Scenario):
         async with self.step(scene, f"{member.name} leads beside the other program"):
             await scene.until(f"{member.name} leads a shard", shares_the_lead)
 
-    async def unlogged(self, scene: Scene) -> int:
-        return sum([await scene.metric(x, steady.UNLOGGED) for x in scene.cluster.members])
-
     async def play(self, scene: Scene) -> None:
         a, b, c = members = scene.cluster.members
         for member in members:
@@ -92,16 +80,8 @@ class RollingUpgrade(Scenario):
                 await self.until_it_leads(scene, a)
         for member in returning:
             await self.replace(scene, member, old=False)
-        if self.old_version < UNLOGGED_SINCE:
-            self.expect(await self.unlogged(scene) == 0, "messages avoided the log before finalize")
         async with self.step(scene, "finalize"):
             await scene.ctl(b, "cluster", "finalize")
-
-            async def avoid_the_log() -> bool:
-                return await self.unlogged(scene) > 100
-
-            await scene.until("messages avoid the log", avoid_the_log)
-        self.history.ordered_since = min(self.history.ordered_since, self.history.now())
         self.expect(await scene.shard_count() == self.shards, "the number of shards has changed")
         await self.use_devices(scene)
         await scene.verify(c)

@@ -80,7 +80,8 @@ if(TROUPE_POSTGRESQL)
     promise_restore)
 endif()
 troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPTS drain)
-troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 1800 SCRIPTS maintenance)
+troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 1800 SCRIPTS full_stop
+  maintenance)
 troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 1800 NEEDS haproxy SCRIPTS
   rolling_restart)
 set_tests_properties(cluster_processes_rolling_restart PROPERTIES RUN_SERIAL TRUE)

@@ -18,8 +18,8 @@ from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster,
 from tests.support.devices import Device, Registry, thing_topic
 from tests.support.tenants import OPEN_HEAD_OFFICE, USERS
 from tests.support.tiers import long_tier
-from tests.support.versions import (AS_OLD, NEW, OLD, PREVIOUS_PROGRAM, format_of,
-                                    newest_version_of, previous_settings)
+from tests.support.versions import (AS_OLD, NEW, OLD, PREVIOUS_PROGRAM, format_of, needs_old_data,
+                                    previous_settings)
 from tests.support.waiting import PATIENCE, eventually
 
 EXIT_CONFIGURATION, EXIT_STORAGE = 3, 5
@@ -27,6 +27,11 @@ DOCUMENT = {"operation": "restart"}
 DURABLE = {"clean": False, "expiry": 3_600}
 SETTINGS = ("shards.count=4", "allow_anonymous=true", "cluster.drain_wait=0s",
             TOLERATE_SLOW_DISKS, TOLERATE_STALLS)
+#: Calls that need the newest version, and their status once it is active.
+GATED = (("/streams", {"name": "all", "topic_filter": "all/#", "max_bytes": "infinity"}, 200),
+         ("/authentication",
+          {"mechanism": "jwt", "algorithm": "hmac-based", "secret": "of the tokens",
+           "name_claim": "sub", "audience": "mqtt"}, 200))
 
 
 class UpgradeCase(unittest.TestCase):
@@ -82,13 +87,7 @@ class Finalization(UpgradeCase):
         self.b.restart()
 
         api = self.enterContext(Api(self.a, administrator(self.a)))
-        self.assertIn("troupe ctl cluster finalize",
-                      api.post("/cluster/verify", None, 409)["message"])
-        for path, body in (
-                ("/rules", {"sql": 'SELECT * FROM "$events/schema_validation/failed"'}),
-                ("/schema_validations", {"name": "v", "topics": ["t"],
-                                         "checks": [{"type": "sql", "sql": "SELECT *"}]})):
-            self.assertIn("schema validation", api.post(path, body, 409)["message"])
+        self.assertIn("troupe ctl cluster finalize", api.post(*GATED[0][:2], 409)["message"])
         self.c.end()
         self.check_refusal(self.a, "node c does not answer", "finalize")
         self.assertIn("node c does not answer",
@@ -103,6 +102,7 @@ class Finalization(UpgradeCase):
         self.assertEqual(NEW, api.get("/cluster/version")["version"])
         self.assertEqual(NEW, self.a.metric("troupe_cluster_version"))
         self.assertTrue(api.post("/cluster/finalize")["done"])
+        api.post(*GATED[0])
         eventually(lambda: self.a.ctl("cluster", "verify").returncode == 0)
         with Client(self.c.port).connect("reader") as reader:
             reader.subscribe("kept")
@@ -138,8 +138,9 @@ class Finalization(UpgradeCase):
 
 
 @long_tier
+@needs_old_data
 class FullStop(UpgradeCase):
-    """It has four nodes, because up to three have every shard in any case."""
+    """The data is from before the placement. Up to three nodes have every shard in any case."""
 
     def setUp(self) -> None:
         self.cluster = self.enterContext(Cluster(*SETTINGS, nodes=4, start=False))
@@ -150,7 +151,7 @@ class FullStop(UpgradeCase):
             node.wait_until_ready()
 
     def start_old(self, node: Node) -> None:
-        node.start(*previous_settings(), program=PREVIOUS_PROGRAM)
+        node.start(*previous_settings(5), program=PREVIOUS_PROGRAM)
 
     def test_the_data_opens_whole_and_every_node_keeps_every_shard(self) -> None:
         a, *_, d = self.nodes
@@ -163,7 +164,6 @@ class FullStop(UpgradeCase):
         self.assertEqual(0, self.cluster.end())
 
         self.cluster.start()
-        self.finalize(a)
         self.assertEqual([set("abcd")] * 4, list(self.cluster.wait_until_placed().values()))
         self.assertEqual(0, self.cluster.status()["placement"]["replicas"])
         eventually(lambda: a.ctl("cluster", "verify").returncode == 0)
@@ -184,34 +184,17 @@ class FullStop(UpgradeCase):
 class LastRelease(UpgradeCase):
     """The cluster begins at the newest version of the last release."""
 
-    #: Calls with the version that they need, and their status once it is active.
-    GATED = ((7, "/mt/ns/north", None, 204),
-             (7, "/api_key", {"name": "north", "role": "ns:north::viewer"}, 200),
-             (7, "/users/ann/mfa", {"mechanism": "totp"}, 204),
-             (7, "/authentication",
-              {"mechanism": "jwt", "algorithm": "hmac-based", "secret": "of the tokens",
-               "verify_claims": {"sub": "${username}", "aud": "mqtt"}}, 200),
-             (8, "/device_kinds", {"name": "screen"}, 201),
-             (8, "/device_groups", {"path": "west"}, 201),
-             (8, "/devices", {"name": "screen-1", "kind": "screen", "group": "west"}, 201),
-             (8, "/jobs", {"id": "restart", "target": {"kind": "screen"}, "document": DOCUMENT},
-              201))
     #: Exact filters, of which most belong to another shard than their device.
     ANSWERS = ("shadow/update/accepted", "shadow/update/documents", "shadow/update/delta",
                "shadow/get/accepted", "jobs/notify", "jobs/notify-next")
 
     def setUp(self) -> None:
-        self.version = self.old_version()
         super().setUp()
         self.key = administrator(self.a)
         self.sent: list[tuple[str, bytes]] = []
-        self.gated = [x[1:] for x in self.GATED if x[0] > self.version]
-
-    def old_version(self) -> int:
-        return newest_version_of(PREVIOUS_PROGRAM) if PREVIOUS_PROGRAM else NEW - 1
 
     def start_old(self, node: Node) -> None:
-        node.start(*previous_settings(self.version), program=PREVIOUS_PROGRAM)
+        node.start(*previous_settings(), program=PREVIOUS_PROGRAM)
 
     def device(self, node: Node, name: str) -> Client:
         eventually(lambda: login_code(node.port, "atm", "its password") == ACCEPTED)
@@ -224,9 +207,8 @@ class LastRelease(UpgradeCase):
             with self.device(node, "writer") as writer:
                 self.sent.append((f"kept/{step}/{node.name}", step.encode()))
                 self.assertEqual(0, writer.publish_acked(*self.sent[-1], retain=True))
-        if self.version > OLD:
-            eventually(lambda: self.b.ctl("cluster", "verify").returncode == 0,
-                       lambda: self.b.ctl("cluster", "verify").stdout)
+        eventually(lambda: self.b.ctl("cluster", "verify").returncode == 0,
+                   lambda: self.b.ctl("cluster", "verify").stdout)
 
     def use_thing_topics(self) -> None:
         """`atm-1` will be registered after the upgrade, and `legacy` will not."""
@@ -286,21 +268,26 @@ class LastRelease(UpgradeCase):
             keeper.subscribe("kept/#", 1)
         self.publish_on_each_node("old")
         self.use_thing_topics()
+        if PREVIOUS_PROGRAM:  # The new program does not have this setting.
+            self.a.ask("config", "set", "durable.reorder_for_poison", "true")
+        self.a.ask("config", "set", "mqtt.max_inflight", "77")
 
         self.a.restart()
+        self.assertNotIn("not in force", self.a.log())
+        self.assertIn("max_inflight = 77", self.a.ctl("config", "show").stdout)
         with log_in(self.a, "of-the-new-program") as root:
-            for path, body, _ in self.gated:
+            for path, body, _ in GATED:
                 self.assertIn("finalize", root.post(path, body, 409)["message"])
             root.post(USERS, {"user_id": "later", "password": "another"}, 201)
         eventually(lambda: login_code(self.b.port, "later", "another") == ACCEPTED)
-        self.check_refusal(self.a, f"offers only version {self.version}", "finalize")
+        self.check_refusal(self.a, f"offers only version {OLD}", "finalize")
         self.publish_on_each_node("mixed")
         self.roll_back(self.a)
         self.publish_on_each_node("rolled-back")
 
         for node in self.nodes:
             node.restart()
-        self.assertEqual(self.version, self.wait_for_state(self.a, "ready")["version"])
+        self.assertEqual(OLD, self.wait_for_state(self.a, "ready")["version"])
         self.finalize(self.b)
         self.assertEqual(NEW, self.wait_for_state(self.c, "current")["version"])
         self.publish_on_each_node("new")
@@ -310,7 +297,7 @@ class LastRelease(UpgradeCase):
                              {x["user_id"] for x in api.get(USERS)["data"]})
         self.check_thing_topics()
         with log_in(self.c, "after-the-upgrade") as root:
-            for path, body, status in self.gated:
+            for path, body, status in GATED:
                 root.post(path, body, status)
         with self.device(self.a, "keeper") as keeper:
             self.assertEqual(sorted(self.sent), sorted(keeper.take(len(self.sent))))
@@ -318,13 +305,6 @@ class LastRelease(UpgradeCase):
         self.c.end()
         self.start_old(self.c)
         self.assertEqual(EXIT_STORAGE, self.c.process.wait(PATIENCE), self.c.log())
-
-
-class BeforeDevices(LastRelease):
-    """The upgrade also enables device management, for sessions that already use its topics."""
-
-    def old_version(self) -> int:
-        return min(7, super().old_version())
 
 
 class SingleNode(unittest.TestCase):
@@ -339,15 +319,6 @@ class SingleNode(unittest.TestCase):
         self.assertEqual(NEW, upgraded.ask("cluster", "version")["version"])
         self.assertEqual(NEW, format_of(held.data_dir))
 
-    def test_data_of_each_version_in_between_moves_to_the_newest_one(self) -> None:
-        for version in range(OLD + 1, NEW):
-            held = self.enterContext(Broker(f"cluster.max_version={version}", "shards.count=1"))
-            self.assertEqual(version, held.ask("cluster", "version")["version"])
-            self.assertEqual(0, held.end())
-            self.assertEqual(version, format_of(held.data_dir))
-            upgraded = self.enterContext(Broker("shards.count=1", data_dir=held.data_dir))
-            self.assertEqual(NEW, upgraded.ask("cluster", "version")["version"])
-
     def check_start_is_refused(self, broker: Broker, code: int, words: str) -> None:
         self.enterContext(broker)
         self.assertEqual(code, broker.process.wait(PATIENCE))
@@ -356,11 +327,12 @@ class SingleNode(unittest.TestCase):
     def test_data_and_settings_of_unsupported_versions_are_refused(self) -> None:
         stopped = self.enterContext(Broker("shards.count=1"))
         stopped.end()
-        for version, words in ((NEW + 1, "or a newer one"), (OLD - 1, "one release at a time")):
+        for version, words in ((NEW + 1, "or a newer one"), (4, "no release has written")):
             (stopped.data_dir / "format").write_text(f"troupe-data {version}\nshards 1\n")
             self.check_start_is_refused(
                 Broker("shards.count=1", data_dir=stopped.data_dir, wait=False),
                 EXIT_STORAGE, words)
+        for version in (OLD - 1, NEW + 1):
             self.check_start_is_refused(Broker(f"cluster.max_version={version}", wait=False),
                                         EXIT_CONFIGURATION, f"supports {OLD} to {NEW}")
 
