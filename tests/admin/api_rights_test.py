@@ -81,6 +81,11 @@ class Viewers(RightsCase):
             self.root.put("/users/eve", {"scopes": []})
             self.assertEqual(b"", stream.fp.read().strip(), "the open stream has to end")
 
+    def test_a_key_learns_its_own_scopes(self) -> None:
+        self.assertEqual(["devices", "monitoring"], sorted(
+            self.key("viewer", "--scopes", "monitoring,devices").get("/whoami")["scopes"]))
+        self.assertNotIn("scopes", self.key("viewer").get("/whoami"))
+
     def test_a_viewer_sees_neither_keys_nor_failed_payloads_of_a_rule(self) -> None:
         self.root.post("/rules", {"id": "signs", "actions": [{"function": "console"}], "sql": (
             "SELECT 'k3y' AS k, hmac('sha256', k, payload) AS mac, int(payload) AS n "

@@ -4,6 +4,7 @@
 #include "admin/api/api_callers.hpp"
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
+#include "admin/operations/access/api_keys.hpp"
 #include "admin/operations/access/login_attempt.hpp"
 #include "admin/operations/access/totp.hpp"
 #include "admin/operations/access/users.hpp"
@@ -16,6 +17,8 @@
 #include "server/text/text.hpp"
 
 #include <boost/json.hpp>
+
+#include <algorithm>
 
 namespace troupe::admin {
 
@@ -236,16 +239,30 @@ api_result list_running(api_server& api, const api_request&) {
   return json::value(std::move(backends));
 }
 
-api_result show_caller(api_server&, const api_request& request) {
+key_scopes scopes_of_key(api_server& api, const std::string& name) {
+  if (auto stored = api_key_table(api.node().shared().records).find(name))
+    return std::move(stored->scopes);
+  return api.on_control([&](server::broker&) -> key_scopes {
+    const auto& of_file = api.runner().services().file_keys;
+    const auto key = std::ranges::find(of_file, name, &api_key::name);
+    return key == of_file.end() ? std::nullopt : key->scopes;
+  });
+}
+
+api_result show_caller(api_server& api, const api_request& request) {
   const auto& who = request.who;
-  return json::value{{"kind", who.as == api_caller::kind::key ? "key"
-                              : who.as == api_caller::kind::person
-                                ? "user"
-                                : "anonymous"},
-                     {"name", who.name},
-                     {"role", role_text(who.role, who.tenant)},
-                     {"namespace", tenant_value(who.tenant)},
-                     {"payloads", who.sees_payloads}};
+  const bool is_key = who.as == api_caller::kind::key;
+  json::object caller{{"kind", is_key ? "key"
+                               : who.as == api_caller::kind::person
+                                 ? "user"
+                                 : "anonymous"},
+                      {"name", who.name},
+                      {"role", role_text(who.role, who.tenant)},
+                      {"namespace", tenant_value(who.tenant)},
+                      {"payloads", who.sees_payloads}};
+  if (const auto scopes = is_key ? scopes_of_key(api, who.name) : std::nullopt)
+    caller["scopes"] = json::array(scopes->begin(), scopes->end());
+  return json::value(std::move(caller));
 }
 
 api_result change_password(api_server& api, const api_request& request) {
@@ -301,6 +318,7 @@ constexpr api_field caller_fields[] = {
   role,
   tenant,
   sees_payloads,
+  text("scopes", "The scopes of a key that lists any").many(),
 };
 constexpr api_field login_fields[] = {
   text("username", "Name").must(),
