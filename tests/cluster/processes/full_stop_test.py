@@ -103,14 +103,27 @@ class Cases:
         c.start(*self.old_settings, program=self.program)
         self.assertEqual(EXIT_STORAGE, c.process.wait(PATIENCE), c.log())
 
-    def test_an_upgraded_standby_site_can_go_back(self) -> None:
+    def begin_with_sites(self) -> tuple[list[Node], list[Node]]:
         east = list(self.begin(site="east").nodes)
+        self.publish(*east)
         west = [self.cluster.add(site="west", start=False) for _ in range(3)]
         for node in west:
             self.cluster.join(node)
         self.start_old(*west)
-        self.publish(*east)
         eventually(lambda: all((x.data_dir / "RECOVERY_POINT").exists() for x in west))
+        return east, west
+
+    def test_a_standby_node_that_waits_with_old_data_can_be_promoted(self) -> None:
+        _, (node, *_) = self.begin_with_sites()
+        self.cluster.end()
+        node.start()
+        eventually(lambda: node.ctl("site", "promote", "--accept-loss").returncode == 0, node.log)
+        node.wait_until_ready()
+        self.assertEqual(OLD, node.ask("cluster", "version")["version"])
+        self.check_messages(node)
+
+    def test_an_upgraded_standby_site_can_go_back(self) -> None:
+        east, west = self.begin_with_sites()
         self.upgrade_in_vain(*west)
         eventually(lambda: all("connected to no other node" not in x.ctl("status").stderr
                                for x in west))
