@@ -28,7 +28,8 @@ DURABLE = {"clean": False, "expiry": 3_600}
 SETTINGS = ("shards.count=4", "allow_anonymous=true", "cluster.drain_wait=0s",
             TOLERATE_SLOW_DISKS, TOLERATE_STALLS)
 #: Calls that need the newest version, and their status once it is active.
-GATED = (("/streams", {"name": "all", "topic_filter": "all/#", "max_bytes": "infinity"}, 200),
+GATED = (("/streams", {"name": "all", "topic_filter": "all/#",
+                       "limits": {"max_shard_message_bytes": "infinity"}}, 200),
          ("/authentication",
           {"mechanism": "jwt", "algorithm": "hmac-based", "secret": "of the tokens",
            "name_claim": "sub", "audience": "mqtt"}, 200))
