@@ -215,6 +215,17 @@ class Accounts(unittest.TestCase):
         self.assertIn("x, rule 2: topic", self.api.post(
             RULES + "/users", [wrong], 400)["message"])
 
+    def test_a_stale_change_of_rules_is_refused(self):
+        self.start()
+        a, b = ({"topic": x, "permission": "allow", **ALL} for x in "ab")
+        for method, path, name in (("PUT", "/users/u", {"username": "u"}), ("POST", "/all", {})):
+            for status, expected, rules in ((204, [], [a]), (409, [], [b]), (204, [a], [a, b]),
+                                            (409, [a], []), (204, [a, b], []), (204, [], [b]),
+                                            (204, [b], [])):
+                self.api.expect(status, method, RULES + path,
+                                {**name, "rules": rules, "expected": expected})
+        self.api.get(RULES + "/users/u", 404)
+
     def test_rules_of_the_file_come_first(self):
         folder = tempfile.TemporaryDirectory(prefix="troupe-test-")
         self.addCleanup(folder.cleanup)

@@ -156,7 +156,7 @@ class OneNode(unittest.TestCase):
 
     def test_bad_uploads_are_refused_and_leave_no_file(self) -> None:
         for target, body, words in (
-                (".hidden", b"x", "128 ASCII letters"), ("a%20b", b"x", "128 ASCII letters"),
+                (".hidden", b"x", "128 bytes"), ("a%20b", b"x", "128 bytes"),
                 ("bad", b"", "is empty"), ("bad?sha256=" + "z" * 64, b"x", "hexadecimal"),
                 ("bad?sha256=" + "0" * 64, IMAGE, hashlib.sha256(IMAGE).hexdigest())):
             self.assertIn(words, self.api.put(f"/files/{target}", body, 400)["message"])
@@ -189,6 +189,14 @@ class OneNode(unittest.TestCase):
             stalled.sendall(IMAGE)
             self.assertEqual(409, outcome_of(stalled)[0])
         self.assertEqual(b"the later one", content_of(self.api, "partial"))
+
+    def test_a_file_keeps_its_chinese_name(self) -> None:
+        name = "固件-2.5.bin"
+        escaped = urllib.parse.quote(name)
+        self.assertEqual(name, self.api.put(f"/files/{escaped}", IMAGE, 201)["name"])
+        status, body, headers = self.downloads.ask(signed_url(self.api, self.broker.port, name)[0])
+        self.assertEqual((200, IMAGE, f"attachment; filename*=UTF-8''{escaped}"),
+                         (status, body, headers["Content-Disposition"]))
 
     def test_a_device_downloads_the_file_or_a_range(self) -> None:
         file = self.api.put("/files/ranges", IMAGE, 201)

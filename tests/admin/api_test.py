@@ -33,6 +33,8 @@ class Keys(unittest.TestCase):
         self.assertEqual("API_KEY_NOT_ALLOW", answer["code"])
         api = log_in(self.broker)
         self.addCleanup(api.connection.close)
+        late = api.post("/api_key", {"name": "late", "expired_at": "2020-01-01T00:00:00Z"}, 400)
+        self.assertIn("has to be in the future", late["message"])
         made = api.post("/api_key", {"name": "shop", "role": "viewer",
                                      "desc": "till", "enable": True,
                                      "expired_at": "2099-01-01T00:00:00Z"})

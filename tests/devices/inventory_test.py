@@ -265,6 +265,11 @@ class Import(Inventory):
         self.assertEqual(["a-1", "a-2", "a-3", "a-4"], [x["name"] for x in report["errors"]])
         self.assertNotIn("SECRET", json.dumps(report))
 
+    def test_a_report_keeps_a_chinese_name_up_to_its_punctuation(self) -> None:
+        self.start_broker()
+        report = self.load("name,kind,group,secret\n柜员机-1,atm,east,\n柜员机-2，atm，east，SECRET\n")
+        self.assertEqual(["柜员机-1", "柜员机-2"], [x["name"] for x in report["errors"]])
+
     def test_a_large_import_shows_its_progress_and_is_exported_whole(self) -> None:
         self.start_broker()
         size = 9_000  # This takes several batches, and several steps of the export.

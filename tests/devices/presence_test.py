@@ -124,6 +124,23 @@ class Presence(unittest.TestCase):
         self.api.delete("/devices/atm-1")
         take("changed", change="deleted", attributes={"floor": "3"})
 
+    def test_a_disabled_device_is_not_missing_until_it_is_enabled_again(self) -> None:
+        self.registry.kind("atm", missing_after="1s")
+        for name in ("online", "away", "marker"):
+            self.registry.device(name)
+        self.connect("away").socket.close()
+        self.wait_for_counts(missing=1)
+        self.connect("online")
+        self.wait_for_counts(online=1)
+        for name in ("online", "away"):
+            self.api.put(f"/devices/{name}", {"enabled": False})
+        self.wait_for_counts(offline=2, missing=0)
+        self.connect("marker").socket.close()
+        eventually(lambda: self.registry.show("marker")["missing"])
+        self.wait_for_counts(offline=3, missing=1)
+        self.api.put("/devices/away", {"enabled": True})
+        self.wait_for_counts(missing=2)
+
     def test_only_a_filter_that_names_devices_selects_their_events(self) -> None:
         context = {"event_type": "device_online"}
         for events, status in (("$events/#", 412), ("$events/device/+", 200)):

@@ -108,10 +108,22 @@ class OneNode(Case):
 
         self.expect(204, "DELETE", "/rules/r")
         self.assertIn("deleted", self.expect(200, "POST", f"{QUEUE}/replay")["last_error"])
+        self.assertIn("deleted", self.letters(1)[0]["reason"])
         self.bad = {}
         self.rule('FOREACH payload DO item * 10 AS item FROM "t/#"', actions=[ACTION])
         self.assertEqual(self.expect(200, "POST", f"{QUEUE}/replay")["replayed"], 1)
         self.assertEqual(self.taken, [2, 3, 10])
+
+    def test_a_purge_up_to_the_newest_id_spares_later_letters(self) -> None:
+        self.create()
+        self.bad = {1: 400, 2: 400}
+        self.publish([1])
+        self.letters(1)
+        queue, = self.expect(200, "GET", "/dead_letters")["data"]
+        self.publish([2])
+        self.letters(2)
+        self.expect(200, "DELETE", f"{QUEUE}?up_to={queue['newest_id']}")
+        self.assertEqual("[2]", self.letters(1)[0]["payload"])
 
     def test_a_replay_to_a_target_that_is_down_changes_nothing(self) -> None:
         self.create()
