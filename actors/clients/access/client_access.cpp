@@ -154,6 +154,9 @@ auth::decision client_access::may(const client_view& client,
 void client_access::note_denial(const client_view& client,
                                 const auth::request& what,
                                 std::string_view by) {
+  // Most devices lack an explicit rule, which must not cost them memory.
+  if (what.needs_rule)
+    return;
   const auto& chain = client.on.access().authorization;
   ensure_permissions(client.on).note_denial(
     {permissions::question{what}, std::string{by},
