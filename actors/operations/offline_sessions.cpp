@@ -342,8 +342,9 @@ read_backlogs(shared_state& node,
       if (part.found.size() > session_messages_max
           || bytes[part.session] > session_bytes_max
           || (added != 0 && all_bytes > all_sessions_bytes_max))
-        result = {{base::error_kind::exhausted,
-                   "too many messages wait here; let the client receive them"}};
+        result = base::error{
+          base::error_kind::exhausted,
+          "too many messages wait here; let the client receive them"};
       else if (result && part.is_complete)
         merge_into(*result, part.found);
     }
