@@ -92,7 +92,7 @@ class FirstDay(DevicePages):
         self.choose_file("设备.csv", spreadsheet())
         for dry_run in (True, False):
             with timed(f"{'dry run' if dry_run else 'import'} of {DEVICES:,} devices"):
-                self.run_import(dry_run)
+                self.run_import(dry_run, offer="GB18030" if dry_run else "")
             self.expect_facts({"import.created": f"{DEVICES:,}", "import.failed": "1",
                                "import.groups": f"{OUTLETS + len(BRANCHES):,}"})
             self.expect(".report td:first-child", ["4"])

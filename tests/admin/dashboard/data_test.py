@@ -70,6 +70,29 @@ class InEnglish(DataPages):
         self.assertEqual(("edited", {file.name: file.read_text()}),
                          (stored["description"], stored["imports"]))
 
+    @long_tier
+    @unittest.skipUnless(os.environ.get("TROUPE_TEST_PROTOBUF") == "1", "built without Protobuf")
+    def test_an_import_that_is_not_utf_8_is_read_as_gb18030_when_asked(self) -> None:
+        file = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "point.proto"
+        text = "message Point {}\n// 坐标"
+        for encoding in "gb18030", "utf-16":
+            file.write_bytes(text.encode(encoding))
+            self.see("validations", "validations.title")
+            self.click("schema.add")
+            self.choose("dialog select", "protobuf")
+            self.enter({"name": "city",
+                        "source": 'import "point.proto"; message M { optional Point p = 1; }'})
+            self.browser.choose_file("dialog [name=imports]", file)
+            self.click("act.keep", "dialog button")
+            if encoding == "gb18030":
+                self.read("dialog [role=alert]",
+                          self.texts["encoding.not_utf8"].format(name=file.name, line=2))
+                self.click("encoding.gb18030", "dialog button")
+            self.done()
+            stored = self.api.get("/schema_registry/city")
+            self.api.delete("/schema_registry/city")
+            self.assertEqual({file.name: text}, stored["imports"])
+
     def test_a_validation_is_made_with_its_schema_and_counts(self) -> None:
         self.see("validations", "validations.title", self.texts["schemas.none"])
         self.click("schema.add")

@@ -106,11 +106,16 @@ class DevicePages(DataPages):
         self.browser.click_element(self.element(f".summary [name={status}]"))
         self.browser.wait_for(f"!!{self.element(f'.summary [name={status}][aria-pressed=true]')}")
 
-    def run_import(self, dry_run: bool) -> None:
-        """Sends the chosen file, and waits for the end of its import."""
+    def run_import(self, dry_run: bool, offer: str = "") -> None:
+        """Sends the chosen file, and waits for the end of its import.
+
+        `offer` is the refusal after which the file is read as GB18030."""
         before = self.browser.run("location.hash")
         self.browser.wait_for(f"!!{self.element('fieldset:enabled')}")
         self.click("import.dry_run" if dry_run else "import.start")
+        if offer:
+            self.read("form [role=alert]", offer)
+            self.click("encoding.gb18030")
         self.browser.wait_for(f"location.hash !== {json.dumps(before)}")
         self.expect(".report h2", [self.texts["import.dry_report" if dry_run else "import.report"]])
         self.browser.wait_for(f"!!{self.element('.report .head .badge')}", patience=300)

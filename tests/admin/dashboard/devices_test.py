@@ -178,6 +178,24 @@ class DailyWork(DeviceManagement):
         self.browser.wait_for_text(self.texts["shadow.none"])
         self.assertEqual(404, device.rejected("shadow/name/audio/get")["code"])
 
+    def test_a_file_that_is_not_utf_8_is_read_as_gb18030_when_asked(self) -> None:
+        self.addCleanup(self.use_language, "en")
+        for language in "zh", "en":
+            self.use_language(language)
+            self.see("device-import", "devices.title")
+            name, table = f"gb-{language}", "name,kind,attr.city\r\n{},atm,南京\r\n"
+            self.choose_file("设备.csv", table.format(name).encode("gb18030"))
+            self.run_import(True, self.texts["encoding.not_utf8"].format(name="设备.csv", line=2))
+            self.expect_facts({"import.encoding": "gb18030"})
+            self.api.get(f"/devices/{name}", 404)
+            self.run_import(dry_run=False)
+            # The next file is UTF-8 again.
+            self.choose_file("next.csv", table.format(name + "-2").encode())
+            self.run_import(dry_run=False)
+            for device in name, name + "-2":
+                self.assertEqual({"city": "南京"}, self.api.get(f"/devices/{device}")["attributes"])
+                self.api.delete(f"/devices/{device}")
+
     def test_an_import_is_tried_first_names_its_bad_lines_and_is_listed_in_pages(self) -> None:
         names = [f"bulk-{n:03}" for n in range(60)]
         rows = [f"{name},atm,bulk/outlet-{n}" for n, name in enumerate(names)]

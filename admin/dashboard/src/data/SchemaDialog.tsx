@@ -1,20 +1,21 @@
 // The form of a schema, with the files that a Protobuf schema imports.
 
-import { useState } from "preact/hooks";
+import { useRef, useState } from "preact/hooks";
 import { call, path } from "../api";
 import { Choice, Dialog, FieldInput, read, type Entered, type Field } from "../parts/Dialog";
+import { NotUtf8, ReadAsGb18030, textOf } from "../parts/Encoding";
 import { t } from "../texts";
 import type { Schema } from "./types";
 
 type Imports = Record<string, string>;
 
 /** A browser hides the folder of a file, so a file replaces the one stored path that ends with its name. */
-async function withChosenFiles(kept: Imports, form: HTMLFormElement): Promise<Imports> {
+async function withChosenFiles(kept: Imports, form: HTMLFormElement, decode: (file: File) => Promise<string>): Promise<Imports> {
   const imports = { ...kept };
   for (const file of Array.from(form.querySelector<HTMLInputElement>("[name=imports]")?.files ?? [])) {
     const [known, other] = Object.keys(kept).filter((x) => `/${x}`.endsWith(`/${file.name}`));
     if (other) throw new Error(t("schema.import_ambiguous", { name: file.name }));
-    imports[known ?? file.name] = await file.text();
+    imports[known ?? file.name] = await decode(file);
   }
   return imports;
 }
@@ -28,8 +29,15 @@ export function SchemaDialog({ of, done, close }: { of?: Schema; done: () => voi
       placeholder: '{"type": "object", "required": ["temp"]}' },
     { name: "description", label: "setting.description", optional: true, value: of?.description },
   ];
+  const [refused, refuse] = useState<File>();
+  const encodings = useRef(new WeakMap<File, string>());
+  const decode = (file: File) => textOf(file, encodings.current.get(file)).catch((problem: unknown) => {
+    if (problem instanceof NotUtf8) refuse(file);
+    throw problem;
+  });
   const save = async (_: Entered, form: HTMLFormElement) => {
-    const imports = type === "protobuf" ? await withChosenFiles(kept, form) : undefined;
+    refuse(undefined);
+    const imports = type === "protobuf" ? await withChosenFiles(kept, form, decode) : undefined;
     const body = { ...read(form, fields), type, imports };
     await (of ? call("PUT", path`schema_registry/${of.name}`, body) : call("POST", "schema_registry", body));
     done();
@@ -44,9 +52,13 @@ export function SchemaDialog({ of, done, close }: { of?: Schema; done: () => voi
         <>
           <label class="field">
             <span>{t("schema.imports")}</span>
-            <input type="file" name="imports" accept=".proto" multiple />
+            <input type="file" name="imports" accept=".proto" multiple onChange={() => refuse(undefined)} />
             <small>{t("schema.imports_help")}</small>
           </label>
+          {refused && <ReadAsGb18030 act={(form) => {
+            encodings.current.set(refused, "gb18030");
+            form?.requestSubmit();
+          }} />}
           {Object.keys(kept).map((name) => (
             <p key={name}><code>{name}</code> <button type="button" class="quiet" onClick={() => remove(name)}>{t("act.delete")}</button></p>
           ))}

@@ -1,10 +1,11 @@
 // Imports devices from a CSV file, and shows the reports of recent imports.
 
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { call, path, withQuery, type Page } from "../api";
 import { Sheet } from "../csv";
 import { serverText } from "../messages";
 import { Act, FieldInput } from "../parts/Dialog";
+import { NotUtf8, ReadAsGb18030, uploadError } from "../parts/Encoding";
 import { Amount, Empty, Failure, State } from "../parts/Notice";
 import { Facts, Table } from "../parts/Table";
 import { useTenantField } from "../parts/tenantField";
@@ -28,17 +29,21 @@ function ImportForm({ started }: { started: (id: string) => void }) {
   const [percent, setPercent] = useState<number>();
   const [error, fail] = useState<Error>();
   const removal = useRemoval();
-  const start = async (form: HTMLFormElement | null, dryRun: boolean) => {
+  // The encoding holds for the chosen file, so that its import follows its dry run.
+  const last = useRef<{ dryRun?: boolean; encoding?: string }>({});
+  const start = async (form: HTMLFormElement | null, dryRun: boolean, encoding = last.current.encoding) => {
     if (!form?.reportValidity()) return;
+    last.current = { dryRun, encoding };
     const entered = new FormData(form);
-    const to = withQuery("devices/import", { dry_run: dryRun, wait: false,
+    const file = entered.get("file") as File;
+    const to = withQuery("devices/import", { dry_run: dryRun, wait: false, encoding,
       replace_credentials: entered.has("replace_credentials") || undefined, namespace: `${entered.get("namespace") ?? ""}` });
     fail(undefined);
     setPercent(0);
     try {
-      started((await upload<ImportReport>("POST", to, entered.get("file") as File, setPercent, removal)).id);
+      started((await upload<ImportReport>("POST", to, file, setPercent, removal)).id);
     } catch (problem) {
-      fail(problem as Error);
+      fail(uploadError(problem as Error, file));
     }
     setPercent(undefined);
   };
@@ -46,7 +51,10 @@ function ImportForm({ started }: { started: (id: string) => void }) {
     <form onSubmit={(event) => event.preventDefault()}>
       <p class="lead">{t("import.lead")}</p>
       <fieldset class="beside" disabled={percent !== undefined}>
-        <label class="field"><span>{t("file.label")}</span><input type="file" name="file" required /></label>
+        <label class="field">
+          <span>{t("file.label")}</span>
+          <input type="file" name="file" required onChange={() => { last.current = {}; fail(undefined); }} />
+        </label>
         {tenantField.map((field) => <FieldInput field={field} />)}
         <FieldInput field={{ name: "replace_credentials", label: "import.replace_credentials", kind: "check" }} />
         <button type="button" onClick={(event) => start(event.currentTarget.form, true)}>{t("import.dry_run")}</button>
@@ -54,6 +62,7 @@ function ImportForm({ started }: { started: (id: string) => void }) {
       </fieldset>
       {percent !== undefined && <p>{t("import.uploading")} <progress max={100} value={percent} aria-label={t("drain.progress")} /></p>}
       {error && <Failure error={error} />}
+      {error instanceof NotUtf8 && <ReadAsGb18030 act={(form) => start(form, last.current.dryRun ?? true, "gb18030")} />}
     </form>
   );
 }
