@@ -123,6 +123,16 @@ class Accounts(unittest.TestCase):
                      {"user_id": "x" * 5000, "password": "x"}):
             self.api.post(USERS, body, 400)
 
+    def test_the_encoding_of_a_file_of_users_is_marked_or_named(self):
+        self.start()
+        target = USERS.replace("/users", "/import_users")
+        chinese = "user_id,password\n安,one\n".encode("gb18030")
+        self.assertRegex(self.api.post(target, chinese, 400)["message"],
+                         r"^line 2 is not valid UTF-8; .*\?encoding=gb18030$")
+        self.api.post(target + "?encoding=gb18030", chinese, 204)
+        self.api.post(target, "user_id,password\n博,two\n".encode("utf-16"), 204)
+        self.assertLessEqual({"安", "博"}, {x["user_id"] for x in self.api.get(USERS)["data"]})
+
     def test_users_come_from_a_file_all_or_none(self):
         broker = self.start()
         target = USERS.replace("/users", "/import_users")

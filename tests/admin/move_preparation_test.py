@@ -158,10 +158,10 @@ class Retained(WithOtherBroker):
             self.sender.publish_acked(self.prefix + name, b"old", retain=True)
         return [self.prefix + x for x in names]
 
-    def copy(self, content, code=0):
+    def copy(self, content, *options, code=0):
         file = self.folder / "topics.txt"
         file.write_bytes(content if isinstance(content, bytes) else "\n".join(content).encode())
-        return self.move("retained", file, code=code)
+        return self.move("retained", file, *options, code=code)
 
     def retained_here(self, topic):
         with Client(self.broker.port).connect("") as reader:
@@ -219,10 +219,12 @@ class Retained(WithOtherBroker):
         lines = "\r\n".join(names)
         table = "".join(f'7;"{x}"\r\n' for x in names)
         for content in (f"\ufeff{lines}\r\n\r\n".encode(), lines.encode("utf-16"),
-                        lines.encode("gb18030"), "".join(f' "{x}" \r' for x in names).encode(),
+                        "".join(f' "{x}" \r' for x in names).encode(),
                         f"sep=;\r\nsize; Topic \r\n{table};\r\n{table}".encode()):
             found = self.copy(content)
             self.assertEqual((3, []), (found["topics"], found["data"]), content)
+        found = self.copy(lines.encode("gb18030"), "--encoding", "gb18030")
+        self.assertEqual((3, []), (found["topics"], found["data"]))
 
     def test_a_wrong_list_is_refused_before_anything_is_copied(self):
         good, = self.retain("good")

@@ -300,9 +300,23 @@ class Users(InFolder):
         self.assertRegex(said, r"users\.csv:3: .*line break")
         self.assertIn("0 users", said)
 
-    def test_a_password_in_another_encoding_is_refused(self) -> None:
-        self.assertRegex(self.refusal("gbk.csv", "user_id,password\nann,口令9\n".encode("gbk")),
-                         r"gbk\.csv:2: the password is not UTF-8.*GBK")
+    def test_a_file_in_another_encoding_is_refused_until_that_is_named(self) -> None:
+        table = "user_id,password\n安,口令9\n"
+        self.assertRegex(self.refusal("gbk.csv", table.encode("gbk")),
+                         r"gbk\.csv: line 2 is not valid UTF-8; .*--encoding gb18030")
+        answer = troupe("passwd", "import", self.folder / "users", self.folder / "gbk.csv",
+                        "--encoding", "gb18030", "--no-scram")
+        self.assertEqual(0, answer.returncode, answer.stderr)
+        self.assertIn("安:", (self.folder / "users").read_text())
+
+    def test_a_named_encoding_leaves_the_files_in_utf_8_alone(self) -> None:
+        files = (self.write("acl.conf", '{allow, {username, "安"}, all, ["#"]}.\n'.encode("gbk")),
+                 self.write("users.csv", "user_id,password\n安,one\n"))
+        self.assertRegex(self.bring("emqx", *files, code=EXIT_CONFIGURATION),
+                         r"acl\.conf: line 1 is not valid UTF-8; .*--encoding gb18030")
+        self.bring("emqx", *files, more=("--encoding", "gb18030"))
+        for name in "acl.toml", "users":
+            self.assertIn("安", (self.made / name).read_text())
 
     def test_a_null_password_is_called_missing(self) -> None:
         self.assertIn("has no password", self.refusal(

@@ -147,7 +147,7 @@ class Installation(InFolder):
         return self.write("etc/emqx.conf", (MAIN + more).replace("\n", "\r\n").encode("gbk"))
 
     def imported(self, *files: pathlib.Path) -> str:
-        return self.bring("emqx", *files, more=("--replace",))
+        return self.bring("emqx", *files, more=("--replace", "--encoding", "gb18030"))
 
     def chains(self) -> tuple[list[str], list[str]]:
         got = self.settings()
@@ -227,7 +227,7 @@ class Conversion(Installation):
                                   ("data/loaded_plugins", "", "loaded_plugins: the file is empty")):
             main = self.install()
             self.write(name, text)
-            said = self.bring("emqx", main, code=EXIT_CONFIGURATION)
+            said = self.bring("emqx", main, code=EXIT_CONFIGURATION, more=("--encoding=gb18030",))
             self.assertIn(place, said)
             self.assertNotIn("secret", said)
             self.assertFalse(self.made.exists())

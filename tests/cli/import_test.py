@@ -246,6 +246,7 @@ class Mosquitto(InFolder):
         self.assertIn("alice", expected[1])
         for change in (
                 lambda x: b"\xef\xbb\xbf" + x.encode(),
+                lambda x: x.encode("utf-16"),
                 lambda x: x.replace("\n", "\r\n").encode(),
                 lambda x: x.replace("\n", "\r").encode(),
                 lambda x: x.rstrip("\n").encode(),
@@ -253,8 +254,8 @@ class Mosquitto(InFolder):
                 lambda x: re.sub(r"(?m)^max_", "MAX_", x).encode()):
             got = [re.sub(r"#.*", "", x) for x in result(change)]
             self.assertEqual([re.sub(r"#.*", "", x) for x in expected], got)
-        wide = self.write("wide.conf", PART.encode("utf-16"))
-        self.assertIn("is UTF-16", self.bring(
+        wide = self.write("wide.conf", PART.encode("utf-16le"))
+        self.assertIn("line 1 has a zero byte", self.bring(
             "mosquitto", wide, code=EXIT_CONFIGURATION, more=("--replace",)))
 
 

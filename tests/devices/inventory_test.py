@@ -105,7 +105,9 @@ class Import(Inventory):
                 "atm-6;atm;north;;nobody;;\r\n"
                 "hub;screen;华东;;;;\r\n").encode("gb18030")
         expected = {"created": 3, "failed": 5, "groups_created": 2}
-        trial = self.load(file, "dry_run=true")
+        self.assertRegex(self.api.post("/devices/import", file, 400)["message"],
+                         r"^line 1 is not valid UTF-8; .*\?encoding=gb18030$")
+        trial = self.load(file, "dry_run=true&encoding=gb18030")
         self.assertEqual((expected, "gb18030", 8),
                          (outcomes_of(trial), trial["encoding"], trial["rows"]))
         self.assertEqual([7, 8, 9, 10, 11], [error["line"] for error in trial["errors"]])
@@ -116,7 +118,7 @@ class Import(Inventory):
         self.assertIn("or a gateway: 1.", trial["warnings"][1])
         self.assertEqual(([], []), (self.names(), self.api.get("/device_groups")["data"]))
 
-        report = self.load(file)
+        report = self.load(file, "encoding=gb18030")
         self.assertEqual((expected, trial["errors"]), (outcomes_of(report), report["errors"]))
         device = self.registry.show("atm-1")
         self.assertEqual(("华东/网点-17", "hub", {"地址": "南京路; 1 号"}),
@@ -124,7 +126,8 @@ class Import(Inventory):
         connection = self.log_in("atm-1", "one")
         self.log_in("atm-2", "two")
 
-        self.assertEqual({"unchanged": 3, "failed": 5}, outcomes_of(self.load(file)))
+        self.assertEqual({"unchanged": 3, "failed": 5},
+                         outcomes_of(self.load(file, "encoding=gb18030")))
         self.assertEqual(1, self.registry.show("atm-1")["version"])
         connection.ping()
         changes = f"name,secret,attr.地址,certificate\natm-1,new,,\natm-2,,,{'ab' * 32}\n"
@@ -165,11 +168,9 @@ class Import(Inventory):
         self.log_in("atm-3", "0012345678901234")
 
         big5 = "name,group\natm-1,香港分行\n".encode("big5")
-        self.assertIn("big5", self.api.post("/devices/import", big5, 400)["message"])
+        self.assertIn("line 2", self.api.post("/devices/import", big5, 400)["message"])
         self.load(big5, "encoding=big5")
         self.assertEqual("香港分行", self.registry.show("atm-1")["group"])
-        warning, = self.load("name,group\natm-1,港\n".encode("big5"), "dry_run=true")["warnings"]
-        self.assertIn("could also be Big5", warning)
 
         name = "atm.6@east"
         self.registry.kind("a1B2", signed_login=True)
@@ -190,7 +191,7 @@ class Import(Inventory):
                             (b"name,kind\n", "no rows"), (b"PK\3\4...", "workbook"),
                             (b"name,attr." + b"x" * 65 + b"\na,", "1 to 64 bytes"),
                             (wide(501).encode(), "more than 500 attribute columns"),
-                            (western, "line 2 is not UTF-8"),
+                            (western, "line 2 is not valid UTF-8"),
                             (fleet(40_000).encode(), "devices.import_max_size")):
             with Api(self.node, self.key) as api:  # A refusal may close the connection.
                 self.assertIn(cause, api.post("/devices/import", body, 400)["message"])
@@ -316,6 +317,11 @@ class Import(Inventory):
         self.assertIn("line 32: bad: the name has to have", trial.stdout)
         self.assertIn("31 rows in utf-16: 30 created, 0 updated", trial.stdout)
         self.assertEqual([], self.names())
+        file.write_bytes("name,kind,group\natm-1,atm,华东\n".encode("gb18030"))
+        self.assertRegex(self.node.ctl("device", "import", file).stderr,
+                         "line 2 is not valid UTF-8; .*--encoding gb18030")
+        trial = self.node.ctl("device", "import", file, "--dry-run", "--encoding", "gb18030")
+        self.assertIn(" in gb18030: 1 created", trial.stdout)
         file.write_text(fleet(30))
         self.assertEqual(30, self.node.ask("device", "import", file)["created"])
         self.assertNotIn("secret-1", json.dumps(self.api.get("/audit")) + self.node.log())

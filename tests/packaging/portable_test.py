@@ -221,7 +221,8 @@ class InAnEmptyRoot(unittest.TestCase):
     def test_devices_are_imported_from_gb18030(self):
         with self.broker_api() as api:
             Registry(api).kind("atm")
-            api.post("/devices/import", "name,kind,attr.city\natm-1,atm,南京\n".encode("gb18030"))
+            api.post("/devices/import?encoding=gb18030",
+                     "name,kind,attr.city\natm-1,atm,南京\n".encode("gb18030"))
             self.assertEqual({"city": "南京"}, api.get("/devices/atm-1")["attributes"])
 
     def test_mysql_accepts_a_login_with_caching_sha2_password(self):

@@ -77,26 +77,28 @@ class TextTest(Files):
         for name in "first", "second":
             self.login(broker, name).ping()
 
-    def test_utf_16_is_named_wherever_a_text_is_meant(self) -> None:
+    def test_a_mark_decides_and_other_bytes_are_refused_in_every_file(self) -> None:
         self.add("alice")
-        for file in self.users, self.rules:
+        keys, bans, settings = (self.folder / x for x in ("keys", "bans", "own.toml"))
+        keys.write_text("backend:a long enough secret\n")
+        bans.write_text('{"as":"clientid","who":"a"}\n')
+        settings.write_text(
+            f'{self.text}bans_file = "{bans}"\n[api_key]\nbootstrap_file = "{keys}"\n')
+        for file in self.users, self.rules, keys, bans, settings:
             text = file.read_text()
+            file.write_bytes((text + "# 总行\n").encode("gb18030"))
+            done = troupe("config", "check", "--config", settings)
+            self.assertEqual(EXIT_CONFIGURATION, done.returncode, file)
+            self.assertIn(f"{file}: line {text.count('\n') + 1} is not valid UTF-8", done.stderr)
+            self.assertIn("iconv -f GB18030", done.stderr)
             file.write_bytes(text.encode("utf-16"))
-            done = self.check()
-            self.assertEqual(EXIT_CONFIGURATION, done.returncode)
-            self.assertIn(f"{file}: is UTF-16", done.stderr)
-            self.assertIn("iconv -f UTF-16", done.stderr)
-            file.write_text(text)
-        wide = self.folder / "wide.toml"
-        wide.write_bytes(self.text.encode("utf-16"))
-        done = troupe("config", "check", "--config", wide)
-        self.assertEqual(EXIT_CONFIGURATION, done.returncode)
-        self.assertIn(f"{wide}: is UTF-16", done.stderr)
+            done = troupe("config", "check", "--config", settings)
+            self.assertEqual(0, done.returncode, done.stderr)
 
-    def test_a_file_of_another_broker_is_named(self) -> None:
-        done = self.check("listener 1883\nallow_anonymous true\n")
+    def test_a_file_of_another_broker_is_refused_with_its_line(self) -> None:
+        done = self.check("# Mosquitto\nlistener 1883\n")
         self.assertEqual(EXIT_CONFIGURATION, done.returncode)
-        self.assertIn("Mosquitto's files", done.stderr)
+        self.assertRegex(done.stderr, r"troupe\.toml:2:.*the file must be TOML")
 
 
 class LossesTest(Files):
@@ -195,8 +197,8 @@ class BansTest(Files):
         self.assertEqual(before, file.stat().st_ino)
         self.assertLess(file.stat().st_size, size + 1000)
         broker.end(signal.SIGKILL)
-        with file.open("a", encoding="utf-8") as tail:
-            tail.write('{"as":"clientid","who":"half')
+        with file.open("ab") as tail:  # It ends within a character.
+            tail.write('{"as":"clientid","who":"半'.encode()[:-1] + bytes(8))
         again = self.start(data_dir=broker.data_dir)
         self.assertIn("which a crash cut off", again.log())
         whole = again.ask_whole("ban", "list", "--limit", "1")
@@ -204,6 +206,16 @@ class BansTest(Files):
         for name, code in (("y0", BANNED), ("y1", 0), ("x1", 0), ("x2", BANNED)):
             with Client(again.port, 5) as it:
                 it.connect(name, code=code)
+
+    def test_the_encoding_of_an_import_can_be_named(self) -> None:
+        self.text = ""
+        broker = self.start()
+        file = self.folder / "import"
+        file.write_bytes('\n{"as":"clientid","who":"柜员机"}\n'.encode("gb18030"))
+        self.assertRegex(broker.ctl("ban", "import", file).stderr,
+                         "line 2 is not valid UTF-8; .*--encoding gb18030")
+        broker.ask("ban", "import", file, "--encoding", "gb18030")
+        self.assertEqual(["柜员机"], [x["who"] for x in broker.ask("ban", "list")])
 
     def test_an_import_is_whole_or_nothing(self) -> None:
         self.text = ""

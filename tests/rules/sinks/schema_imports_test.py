@@ -89,7 +89,7 @@ class FromEmqx(InFolder):
         self.write("data/schemas/proto/s/geo/point.proto",
                    '// 坐标\r\nimport public "inner.proto";'.encode("gbk"))
         self.write("data/schemas/proto/s/geo/inner.proto", POINT)
-        self.bring("emqx", conf, more=("--replace",))
+        self.bring("emqx", conf, more=("--replace", "--encoding", "gb18030"))
         with self.serving() as broker, Client(broker.port) as device:
             device.connect("a")
             self.assertEqual([0x10, 0x99],
