@@ -1,6 +1,7 @@
 #pragma once
 // One backup, from the check of its target to its manifest.
 
+#include "actors/node.hpp"
 #include "actors/shards/backup/backup_cut.hpp"
 #include "base/result.hpp"
 #include "server/backup/backup_manifest.hpp"
