@@ -2,10 +2,12 @@
 """The test of includes.py: it accepts a good tree and names each bad line."""
 
 import pathlib
+import re
 import tempfile
 import unittest
 
 from tests.structure import includes
+from tests.support.paths import ROOT
 
 
 class Includes(unittest.TestCase):
@@ -64,6 +66,36 @@ class Includes(unittest.TestCase):
                               rules__sinks__a='#include "rules/sql/value.hpp"\n')
         self.assertEqual(1, len(wrong))
         self.assertIn("upwards, from rules/sql/ to rules/sinks/", wrong[0])
+
+    def test_knows_the_order_inside_actors(self):
+        wrong = self.problems(
+            actors__runtime__a='#include "actors/routing/metadata/a.hpp"\n',
+            actors__clients__session__a='#include "actors/clients/groups/a.hpp"\n'
+                                        '#include "actors/shards/a.hpp"\n',
+            actors__shards__a='#include "actors/clients/a.hpp"\n#include "actors/node.hpp"\n',
+            actors__node='#include "actors/shards/a.hpp"\n#include "actors/operations/a.hpp"\n',
+            actors__operations__a='#include "actors/node.hpp"\n')
+        self.assertEqual(["actors/clients/session/a.hpp:2", "actors/node.hpp:2",
+                          "actors/runtime/a.hpp:1", "actors/shards/a.hpp:2"],
+                         [x.split(": ")[0] for x in wrong])
+
+    def test_refuses_a_folder_of_actors_without_a_layer(self):
+        self.problems(actors__misc__a="", actors__clients__misc__a="", actors__node="")
+        self.assertEqual(["actors/misc/ is not among the layers of actors/"],
+                         includes.layer_problems(self.root))
+
+    def test_refuses_a_higher_type_in_the_runtime(self):
+        for text, complaints in (("class session;", 1), ("friend class session;", 1),
+                                 ("friend session;", 1), ("std::shared_ptr<struct session> x;", 1),
+                                 ("class event_loop; // class session;", 0)):
+            self.problems(actors__clients__a="class session final\n  : public actor {};\n",
+                          actors__runtime__a="class event_loop {};\n", actors__runtime__b=text)
+            self.assertEqual(complaints, len(includes.layer_problems(self.root)), text)
+
+    def test_the_readme_of_actors_lists_its_folders_in_their_order(self):
+        readme = (ROOT / "actors/README.md").read_text(encoding="utf-8")
+        self.assertEqual([x for x in includes.LAYERS["actors"] if x != includes.OWN_FILES],
+                         re.findall(r"\| \[`(\w+)/`\]", readme)[::-1])
 
     def test_keeps_the_api_and_ctl_apart_and_above_the_operations(self):
         wrong = self.problems(
