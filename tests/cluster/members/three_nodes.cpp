@@ -13,6 +13,7 @@
 
 #include <algorithm>
 #include <map>
+#include <ranges>
 #include <set>
 #include <stdexcept>
 #include <sys/socket.h>
@@ -52,6 +53,7 @@ three_nodes::three_nodes(one_node, cluster::members::replica_options how,
     members_.push_back(std::make_unique<member>(*this, i + 1));
   members_.front()->start();
   elect();
+  finalize(base::oldest_cluster_version); // `grow` raises it to the newest
 }
 
 three_nodes::three_nodes(const cluster_shape& shape,
@@ -141,17 +143,18 @@ void three_nodes::elect() {
 }
 
 void three_nodes::finalize(base::cluster_version version) {
-  for (const auto& x : members_)
+  auto running =
+    members_ | std::views::filter([](auto& x) { return x->node != nullptr; });
+  for (const auto& x : running)
     version = std::min(version, x->node->options().max_version);
   const auto is_active = [version](const auto& x) {
     return actors::read_version_record(x->node->shared()).active == version;
   };
   actors::propose_target_version(running_node(1).shared(), version);
-  for (int steps = 0; !std::all_of(members_.begin(), members_.end(), is_active);
-       ++steps) {
+  for (int steps = 0; !std::ranges::all_of(running, is_active); ++steps) {
     if (steps == 100)
       throw std::runtime_error("the cluster version is never raised");
-    for (const auto& x : members_)
+    for (const auto& x : running)
       actors::advance_version(x->node->shared());
     advance(25ms);
   }
