@@ -85,6 +85,12 @@ export async function call<T = unknown>(
   return (text === "" ? undefined : JSON.parse(text)) as T;
 }
 
+/** For objects that PUT replaces whole. The change is made to what is stored now, so that it
+ * undoes nothing that a colleague has changed since the page was loaded. */
+export async function replace<T>(at: string, change: (present: T) => unknown): Promise<unknown> {
+  return call("PUT", at, change(await call<T>("GET", at)));
+}
+
 /** Hands over each line of a stream, a JSON object, until the signal or the server ends it. */
 export async function follow(
   to: string, signal: AbortSignal, take: (line: Record<string, unknown>) => void): Promise<void> {

@@ -110,6 +110,13 @@ function App() {
   return who.passwordExpired ? <ExpiredPassword /> : <Page key={who.proof} />;
 }
 
+// A double click acts once. Its second click would publish again, or confirm what the first one has only counted.
+addEventListener("click", (event) => {
+  if (event.detail < 2 || !(event.target as Element).closest("button:not(.pages *)")) return;
+  event.preventDefault();
+  event.stopPropagation();
+}, { capture: true });
+
 apply();
 loadTexts(language.get(), "first").then(() => {
   // Preact would leave the document's frame beside a first page that has none.

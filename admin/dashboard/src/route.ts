@@ -38,10 +38,27 @@ export function link(page: string, subject = "", query: Record<string, string> =
 }
 
 export const route = store<Route>(parse(location.hash));
-addEventListener("hashchange", () => route.set(parse(location.hash)));
+
+/** Set by a page with unsaved edits, which then stays and asks its user. */
+export const guard: { ask?: () => void } = {};
+
+addEventListener("hashchange", () => {
+  const next = parse(location.hash), shown = route.get();
+  if (!guard.ask || (next.page === shown.page && next.subject === shown.subject)) return route.set(next);
+  // The wanted page is now one step back, whether a link or the back button has led to it.
+  history.pushState(null, "", shown.hash);
+  guard.ask();
+});
 
 export function go(to: string): void {
   location.hash = to;
+}
+
+/** Leaves a page whose edits no longer matter. */
+export function leave(to?: string): void {
+  guard.ask = undefined;
+  if (to) go(to);
+  else history.back();
 }
 
 /** Filters change the address without a step for the back button. */

@@ -1,7 +1,7 @@
 // Creates, changes and tests an authenticator or an ACL source.
 
 import { useState } from "preact/hooks";
-import { call, path } from "../api";
+import { call, path, replace } from "../api";
 import { Choice, Dialog } from "../parts/Dialog";
 import { Empty, Failure } from "../parts/Notice";
 import type { Reply, RowOf } from "../replies";
@@ -52,8 +52,9 @@ export function BackendDialog({ chain, of, used, done, close }: {
   const before = of ?? newDefinition(chain, type?.id ?? "");
   const save = async (form: HTMLFormElement) => {
     if (!type) throw new Error(t("backend.all_used"));
-    const body = readSettings(form, settings, before);
-    await (of ? call("PUT", chain + path`/${type.id}`, body) : call("POST", chain, body));
+    const at = chain + path`/${type.id}`;
+    await (of ? replace<Json>(at, (present) => readSettings(form, settings, before, present))
+      : call("POST", chain, readSettings(form, settings, before)));
     done();
   };
   return (

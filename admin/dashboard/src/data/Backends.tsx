@@ -1,7 +1,7 @@
 // The chains of authenticators and ACL sources: their order, status and counters.
 
 import { useState } from "preact/hooks";
-import { call, path } from "../api";
+import { call, path, replace } from "../api";
 import { Act } from "../parts/Dialog";
 import { Amount, Badge, Empty, Failure, explain, say } from "../parts/Notice";
 import { NoMatch } from "../parts/NoMatch";
@@ -64,7 +64,7 @@ function Buttons({ chain, of: x, above, edit, done }: {
         <>
           <button type="button" class="quiet" onClick={edit}>{t("act.edit")}</button>
           <Act label={x.enable ? "act.disable" : "act.enable"} quiet title={id} text={x.enable && t("backend.remove_help")}
-            impact={x.enable ? ["backends delete"] : undefined} act={() => call("PUT", at, { ...x, enable: !x.enable })} done={done} />
+            impact={x.enable ? ["backends delete"] : undefined} act={() => replace<Json>(at, (present) => ({ ...present, enable: !x.enable }))} done={done} />
           <Act label="act.delete" quiet danger title={t("resource.delete_ask", { id })} text={t("backend.remove_help")}
             impact={["backends delete"]} act={() => call("DELETE", at)} done={done} />
         </>

@@ -1,6 +1,6 @@
 // Creates and changes a hook server.
 
-import { call, path } from "../api";
+import { call, path, replace } from "../api";
 import { Dialog } from "../parts/Dialog";
 import type { RowOf } from "../replies";
 import { t } from "../texts";
@@ -34,8 +34,9 @@ const further: Setting[] = [
 export function HookDialog({ of, done, close }: { of?: HookServer; done: () => void; close: () => void }) {
   const first = of ? basic : [name, ...basic];
   const save = async (form: HTMLFormElement) => {
-    const body = readSettings(form, [...first, ...further], of ?? {});
-    await (of ? call("PUT", path`exhooks/${of.name}`, body) : call("POST", "exhooks", body));
+    const all = [...first, ...further];
+    await (of ? replace<HookServer>(path`exhooks/${of.name}`, (present) => readSettings(form, all, of, present))
+      : call("POST", "exhooks", readSettings(form, all, {})));
     done();
   };
   return (

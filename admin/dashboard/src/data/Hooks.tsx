@@ -1,6 +1,6 @@
 // Hook servers: their status, their hooks and what these have counted.
 
-import { call, path } from "../api";
+import { call, path, replace } from "../api";
 import { DialogButton } from "../devices/parts";
 import { Act } from "../parts/Dialog";
 import { Amount, Badge, Empty, Failure } from "../parts/Notice";
@@ -47,7 +47,8 @@ export function Hooks() {
             <>
               <DialogButton label="act.edit" quiet dialog={(close) => <HookDialog of={x} done={again} close={close} />} />
               <Act label={x.enable ? "act.disable" : "act.enable"} quiet title={x.name} text={x.enable && t("hooks.disable_help")}
-                impact={x.enable ? ["backends delete"] : undefined} act={() => call("PUT", path`exhooks/${x.name}`, { ...x, enable: !x.enable })} done={again} />
+                impact={x.enable ? ["backends delete"] : undefined} done={again}
+                act={() => replace<Server>(path`exhooks/${x.name}`, (present) => ({ ...present, enable: !x.enable }))} />
               <Act label="act.delete" quiet danger title={t("people.delete_ask", { name: x.name })} text={t("hooks.disable_help")}
                 impact={["backends delete"]} act={() => call("DELETE", path`exhooks/${x.name}`)} done={again} />
             </>)) },

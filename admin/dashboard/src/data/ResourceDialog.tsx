@@ -85,8 +85,10 @@ export function ResourceDialog({ kind, of, use = kind, done, close }: {
   const before = { ...definitionOf(of ?? {}), type: typeName, connector };
   const save = async (form: HTMLFormElement) => {
     if (!type) throw new Error(t("resource.needs_connector"));
-    const body = readSettings(form, settings, before);
-    await (of ? call("PUT", path`${kind}/${idOf(of)}`, body) : call("POST", kind, body));
+    const at = of && path`${kind}/${idOf(of)}`;
+    const present = at ? { ...definitionOf(await call<Json>("GET", at)), ...connector !== of.connector && { connector } } : before;
+    const body = readSettings(form, settings, before, present);
+    await (at ? call("PUT", at, body) : call("POST", kind, body));
     done(`${type.type}:${body.name}`);
   };
   const error = catalogue.error ?? connectors.error;

@@ -1,8 +1,8 @@
 // The form of a schema, with the files that a Protobuf schema imports.
 
 import { useRef, useState } from "preact/hooks";
-import { call, path } from "../api";
-import { Choice, Dialog, FieldInput, read, type Entered, type Field } from "../parts/Dialog";
+import { call, path, replace } from "../api";
+import { changesIn, Choice, Dialog, FieldInput, read, type Entered, type Field } from "../parts/Dialog";
 import { NotUtf8, ReadAsGb18030, textOf } from "../parts/Encoding";
 import { t } from "../texts";
 import type { Schema } from "./types";
@@ -19,6 +19,8 @@ async function withChosenFiles(kept: Imports, form: HTMLFormElement, decode: (fi
   }
   return imports;
 }
+
+const definitionOf = ({ type, source, description, imports }: Schema) => ({ type, source, description, imports });
 
 export function SchemaDialog({ of, done, close }: { of?: Schema; done: () => void; close: () => void }) {
   const [type, setType] = useState<string>(of?.type ?? "json");
@@ -38,8 +40,11 @@ export function SchemaDialog({ of, done, close }: { of?: Schema; done: () => voi
   const save = async (_: Entered, form: HTMLFormElement) => {
     refuse(undefined);
     const imports = type === "protobuf" ? await withChosenFiles(kept, form, decode) : undefined;
-    const body = { ...read(form, fields), type, imports };
-    await (of ? call("PUT", path`schema_registry/${of.name}`, body) : call("POST", "schema_registry", body));
+    const entered = read(form, fields);
+    const change = (present: Schema) => ({
+      ...definitionOf(present), ...changesIn(entered, fields), ...type !== of?.type && { type },
+      ...JSON.stringify(imports ?? {}) !== JSON.stringify(of?.imports ?? {}) && { imports } });
+    await (of ? replace(path`schema_registry/${of.name}`, change) : call("POST", "schema_registry", { ...entered, type, imports }));
     done();
   };
   const remove = (name: string) => keep(Object.fromEntries(Object.entries(kept).filter(([x]) => x !== name)));

@@ -64,18 +64,20 @@ function fieldOf(setting: Setting, of: Json): Field {
   };
 }
 
-/** `of` with what was changed in the form: all else keeps its exact value, or its default.
+/** `present` with what was changed in the form: all else keeps its exact value, or its default.
+ * @param of       what the form was opened with
+ * @param present  what is stored now, with the changes of colleagues
  * @throws Error that names the field */
-export function readSettings(form: HTMLFormElement, settings: Setting[], of: Json): Json {
+export function readSettings(form: HTMLFormElement, settings: Setting[], of: Json, present = of): Json {
   const entered = read(form, settings.map((x) => fieldOf(x, of)));
-  const made = { ...of };
+  const made = { ...present };
   for (const x of settings) {
     const value = entered[x.name] ?? "";
     if (value !== shown(x, of)) setAt(made, x.name.split("."), parsed(x, value));
   }
   // A stored definition has `ssl.enable: false` by default, which must not cancel its first TLS setting.
   const hasTls = (its: Json) => settings.some((x) => x.name.startsWith("ssl.") && shown(x, its) !== shown(x, {}));
-  if (!hasTls(of) && hasTls(made)) setAt(made, ["ssl", "enable"], true);
+  if (!hasTls(present) && hasTls(made)) setAt(made, ["ssl", "enable"], true);
   return made;
 }
 

@@ -1,8 +1,8 @@
 // The form of a schema validation, with a row for each check.
 
 import { useState } from "preact/hooks";
-import { call } from "../api";
-import { Choice, Dialog, type Entered } from "../parts/Dialog";
+import { call, path } from "../api";
+import { changesIn, Choice, Dialog, type Entered, type Field } from "../parts/Dialog";
 import { t } from "../texts";
 import type { Schema, Validation } from "./types";
 
@@ -47,32 +47,42 @@ function CheckRow({ of: check, schemas, change, remove }: {
   );
 }
 
+const fieldsOf = (of?: Validation): Field[] => [
+  { name: "topics", label: "validation.topics", kind: "area", rows: 2, value: of?.topics.join("\n"),
+    placeholder: "readings/#", help: "validation.topics_help" },
+  { name: "strategy", label: "validation.strategy", value: of?.strategy ?? "all_pass",
+    options: [["all_pass", t("validation.all_pass")], ["any_pass", t("validation.any_pass")]] },
+  { name: "failure_action", label: "validation.on_failure", value: of?.failure_action ?? "ignore", help: "validation.on_failure_help",
+    options: [["ignore", t("validation.ignore")], ["drop", t("validation.drop")], ["disconnect", t("validation.disconnect")]] },
+  { name: "level", label: "validation.log_level", value: of?.log_failure.level ?? "info",
+    options: [["none", t("validation.no_log")], ...["debug", "info", "notice", "warning", "error"].map((x): [string, string] => [x, x])] },
+  { name: "position", label: "validation.position", kind: "number", optional: true, value: `${of?.position ?? ""}`, help: "validation.position_help" },
+  { name: "description", label: "setting.description", optional: true, value: of?.description },
+];
+
+const bodyOf = ({ topics, level, position, ...entered }: Partial<Entered>) => ({
+  ...entered, log_failure: { level },
+  topics: `${topics}`.split("\n").map((x) => x.trim()).filter((x) => x !== ""),
+  ...position !== "" && { position: Number(position) },
+});
+
 export function ValidationDialog({ of, schemas, done, close }: {
   of?: Validation; schemas: Schema[]; done: () => void; close: () => void;
 }) {
   const [checks, setChecks] = useState<Check[]>(of?.checks ?? [checkOf(schemas[0])]);
-  const save = async ({ topics, level, position, ...entered }: Entered) => {
-    await call(of ? "PUT" : "POST", "schema_validations", {
-      ...of && { name: of.name, enable: of.enable, tags: of.tags }, ...entered, checks, log_failure: { level },
-      topics: `${topics}`.split("\n").map((x) => x.trim()).filter((x) => x !== ""),
-      ...position !== "" && { position: Number(position) },
-    });
-    done();
+  const fields = fieldsOf(of);
+  const change = async (name: string, entered: Entered) => {
+    const present = await call<Validation>("GET", path`schema_validations/validation/${name}`);
+    const stored = Object.fromEntries(fieldsOf(present).map((x) => [x.name, x.value]));
+    return call("PUT", "schema_validations", {
+      ...bodyOf({ ...stored, ...changesIn(entered, fields) }),
+      name, enable: present.enable, tags: present.tags, checks: checks === of?.checks ? present.checks : checks });
   };
+  const save = (entered: Entered) => (
+    of ? change(of.name, entered) : call("POST", "schema_validations", { ...bodyOf(entered), checks })).then(done);
   return (
-    <Dialog title={of?.name ?? t("validation.add")} wide button={t("act.keep")} close={close} act={save} fields={[
-      ...(of ? [] : [{ name: "name", label: "setting.name", placeholder: "readings" } as const]),
-      { name: "topics", label: "validation.topics", kind: "area", rows: 2, value: of?.topics.join("\n"),
-        placeholder: "readings/#", help: "validation.topics_help" },
-      { name: "strategy", label: "validation.strategy", value: of?.strategy ?? "all_pass",
-        options: [["all_pass", t("validation.all_pass")], ["any_pass", t("validation.any_pass")]] },
-      { name: "failure_action", label: "validation.on_failure", value: of?.failure_action ?? "ignore", help: "validation.on_failure_help",
-        options: [["ignore", t("validation.ignore")], ["drop", t("validation.drop")], ["disconnect", t("validation.disconnect")]] },
-      { name: "level", label: "validation.log_level", value: of?.log_failure.level ?? "info",
-        options: [["none", t("validation.no_log")], ...["debug", "info", "notice", "warning", "error"].map((x): [string, string] => [x, x])] },
-      { name: "position", label: "validation.position", kind: "number", optional: true, value: `${of?.position ?? ""}`, help: "validation.position_help" },
-      { name: "description", label: "setting.description", optional: true, value: of?.description },
-    ]}>
+    <Dialog title={of?.name ?? t("validation.add")} wide button={t("act.keep")} close={close} act={save}
+      fields={of ? fields : [{ name: "name", label: "setting.name", placeholder: "readings" }, ...fields]}>
       {checks.map((check, i) => (
         <CheckRow of={check} schemas={schemas} change={(next) => setChecks(checks.map((x, k) => (k === i ? next : x)))}
           remove={checks.length > 1 ? () => setChecks(checks.filter((_, k) => k !== i)) : undefined} />

@@ -124,7 +124,7 @@ function GroupButtons({ of, done }: { of: Group; done: () => void }) {
 export function Devices() {
   const { query } = route.use();
   const { group: asked, kind, status, enabled, name, where } = query;
-  const answer = useAnswer<Group>(asked ? path`device_groups/${asked}` : undefined);
+  const answer = useAnswer<Group>(asked ? path`device_groups/${asked}` : undefined, 10_000);
   const group = asked && !answer.error ? answer.value : undefined;
   // Until the selected group is loaded, `group` is still the previous one.
   const current = group && (`${group.id}` === asked || group.path === asked) ? group : undefined;

@@ -1,6 +1,6 @@
 // The forms that create a job and that change the settings of a running one.
 
-import { useState } from "preact/hooks";
+import { useRef, useState } from "preact/hooks";
 import { call, path, withQuery, type Page } from "../api";
 import {
   Choice, Dialog, FieldInput, read, STAY_OPEN, type Entered, type Field,
@@ -8,7 +8,7 @@ import {
 import { go, link } from "../route";
 import { count, t } from "../texts";
 import { useAnswer } from "../useAnswer";
-import { parseField } from "./json";
+import { isObject, parseExact, parseField } from "./json";
 import { DeviceSample } from "./JobPreview";
 import { ofFilters, ofFields, previewAll, withPilot, type Filters } from "./jobTarget";
 import { kindOptions, useKinds, useRemoval } from "./parts";
@@ -52,8 +52,22 @@ function stagesOf(entered: Entered): object[] {
   return [...(groups.length > 0 ? [{ groups }] : []), ...percentages.map((percent) => ({ percent }))];
 }
 
-const documentFor = (file: string, renews?: boolean) => JSON.stringify(
-  file ? { operation: "install", url: `\${file:${file}}` } : { operation: renews ? "renew-certificate" : "" }, null, 2);
+const referenceTo = (file: string) => `\${file:${file}}`;
+const printed = (document: object) => JSON.stringify(document, null, 2);
+const templateFor = (file: string) => (file ? printed({ operation: "install", url: referenceTo(file) }) : "");
+
+/** The document after another file was chosen. What the user has typed stays. */
+function withFile(text: string, before: string, file: string): string {
+  if (text.trim() === "" || text === templateFor(before)) return templateFor(file);
+  if (!file || text.includes(referenceTo(file))) return text;
+  if (before && text.includes(referenceTo(before))) return text.replaceAll(referenceTo(before), () => referenceTo(file));
+  try {
+    const document = parseExact(text);
+    return isObject(document) && !("url" in document) ? printed({ ...document, url: referenceTo(file) }) : text;
+  } catch {
+    return text;
+  }
+}
 
 /** @param entered  the fields from which the target was made */
 interface Reach { entered: string; target: Job["target"]; preview: Preview }
@@ -113,11 +127,19 @@ export function JobDialog({ target = {}, file = "", owner, filters, setsDesired,
     : ["document", "job.document", "job.document_help"] as const;
   const documentField: Field = {
     name: content, label, kind: "area", help,
-    value: setsDesired ? "" : documentFor(chosen, renews), placeholder: '{"volume": 7}',
+    value: renews ? printed({ operation: "renew-certificate" }) : templateFor(file),
+    placeholder: setsDesired ? '{"volume": 7}' : '{"operation": "restart"}',
+  };
+  const documentPlace = useRef<HTMLDivElement>(null);
+  const chooseFile = (next: string) => {
+    const area = documentPlace.current?.querySelector("textarea");
+    if (area) area.value = withFile(area.value, chosen, next);
+    choose(next);
   };
   const isCounted = reach !== undefined && !reach.preview.meta.hasnext;
   const create = async (_: Entered, form: HTMLFormElement): Promise<unknown> => {
     const entered = read(form, [...fields, documentField]);
+    if (chosen && !`${entered[content]}`.includes(referenceTo(chosen))) throw new Error(t("job.file_unused", { reference: referenceTo(chosen) }));
     const stages = stagesOf(entered);
     const definition = {
       id: entered.id, description: entered.description,
@@ -156,10 +178,10 @@ export function JobDialog({ target = {}, file = "", owner, filters, setsDesired,
         {fields.map((field) => <FieldInput field={field} />)}
       </div>
       {!setsDesired && (
-        <Choice label="job.file" value={chosen} choose={choose}
+        <Choice label="job.file" value={chosen} choose={chooseFile}
           options={[...new Set(["", file, ...files])].map((x) => [x, x || t("job.no_file")])} />
       )}
-      <FieldInput key={chosen} field={documentField} />
+      <div ref={documentPlace}><FieldInput field={documentField} /></div>
       {reach && isRaised && <p>{t("job.first_raised")}</p>}
       {reach && <ReachNotice of={reach.preview} />}
     </Dialog>

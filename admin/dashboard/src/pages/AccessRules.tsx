@@ -35,13 +35,34 @@ function conditionsOf({ qos, retain }: Rule): string[] {
     ...retain === undefined || retain === "all" ? [] : [t(`${retain}` === "true" ? "rule.only_retained" : "rule.only_unretained")]];
 }
 
-/** @param put  stores all of them, in another order or without one */
-function Rules_({ of, put }: { of: Rule[]; put: (next: Rule[]) => Promise<unknown> }) {
-  const raise = (index: number) => {
-    const next = [...of];
-    next.splice(index - 1, 0, ...next.splice(index, 1));
-    put(next).catch((problem: Error) => say(explain(problem)));
-  };
+const ATTEMPTS_MAX = 3;
+
+type Change = (present: Rule[]) => Rule[];
+
+/** Makes one change to the rules that are stored now. The broker refuses it if they change in between. */
+async function changeRules(method: string, at: string, change: Change, owner = {}): Promise<unknown> {
+  const hasStatus = (problem: unknown, status: number) => problem instanceof CallError && problem.status === status;
+  for (let attempt = 1; ; attempt++) {
+    const expected = await call<Owned>("GET", at).then((x) => x.rules, (problem) => (hasStatus(problem, 404) ? [] : Promise.reject(problem)));
+    try {
+      return await call(method, at, { ...owner, rules: change(expected), expected });
+    } catch (problem) {
+      if (!hasStatus(problem, 409) || attempt === ATTEMPTS_MAX) throw problem;
+    }
+  }
+}
+
+const isSame = (a?: Rule, b?: Rule) => JSON.stringify(a) === JSON.stringify(b);
+
+function Rules_({ of, change }: { of: Rule[]; change: (how: Change) => Promise<unknown> }) {
+  /** Where the rule that is shown at an index is now, or -1. */
+  const find = (present: Rule[], index: number) => (
+    isSame(present[index], of[index]) ? index : present.findIndex((x) => isSame(x, of[index])));
+  const raise = (index: number) => change((present) => {
+    const at = find(present, index);
+    if (at < 1 || !isSame(present[at - 1], of[index - 1])) throw new Error(t("rule.stale"));
+    return [...present.slice(0, at - 1), ...present.slice(at - 1, at + 1).reverse(), ...present.slice(at + 1)];
+  }).catch((problem: Error) => say(explain(problem)));
   return (
     <ol class="rules">
       {of.map((rule, index) => (
@@ -53,7 +74,7 @@ function Rules_({ of, put }: { of: Rule[]; put: (next: Rule[]) => Promise<unknow
             <button type="button" class="quiet" title={t("rule.up")} aria-label={t("rule.up")} onClick={() => raise(index)}>↑</button>
           )}
           <Act label="act.delete" quiet danger impact="one" title={t("rule.delete_ask", { topic: rule.topic })}
-            act={() => put(of.filter((_, i) => i !== index))} />
+            act={() => change((present) => present.filter((_, i) => i !== find(present, index)))} />
         </li>
       ))}
     </ol>
@@ -63,46 +84,34 @@ function Rules_({ of, put }: { of: Rule[]; put: (next: Rule[]) => Promise<unknow
 function OfAll() {
   const { value, error, again } = useAnswer<Pick<Owned, "rules">>(`${base}/all`, 5_000);
   const rules = value?.rules ?? [];
-  const put = (next: Rule[]) => call("POST", `${base}/all`, { rules: next }).then(again);
+  const change = (how: Change) => changeRules("POST", `${base}/all`, how).finally(again);
   return (
     <>
       <Filters of={[]}>
         <Act label="rule.add" text={t("rule.add_help")} fields={[{ name: "topic", label: "subscription.filter" }, ...choices()]}
-          act={(entered) => put([...rules, ruleOf(entered)])} />
+          act={(entered) => change((present) => [...present, ruleOf(entered)])} />
       </Filters>
       {error && <Failure error={error} again={again} />}
       {!value && !error && <Empty>{t("wait")}</Empty>}
       {value && rules.length === 0 && <Empty>{t("rules.none")}</Empty>}
-      <Rules_ of={rules} put={put} />
+      <Rules_ of={rules} change={change} />
     </>
   );
 }
 
 function OfNames({ kind, turn, again }: { kind: string; turn: number; again: () => void }) {
   const key = kind === "users" ? "username" : "clientid";
-  const one = (name: string) => `${base}/${kind}/${path`${name}`}`;
-  /** A name without rules has no entry. */
-  const put = (name: string, rules: Rule[]) => (rules.length === 0
-    ? call("DELETE", one(name)) : call("PUT", one(name), { [key]: name, rules }));
+  const change = (name: string, how: Change) => changeRules("PUT", `${base}/${kind}/${path`${name}`}`, how, { [key]: name }).finally(again);
   return (
     <List<Owned> id={(x) => x[key] ?? ""} key={kind} of={`${base}/${kind}`} label="rules.title" none="rules.none" turn={turn}
       filters={[{ name: `like_${key}`, label: kind === "users" ? "user.name" : "client.id" }]}
-      actions={<Act label="rule.add" text={t("rule.add_help")} done={again} fields={[
+      actions={<Act label="rule.add" text={t("rule.add_help")} fields={[
         { name: "name", label: kind === "users" ? "user.name" : "client.id" },
         { name: "topic", label: "subscription.filter" }, ...choices()]}
-        act={async (entered) => {
-          const name = `${entered.name}`;
-          const before = await call<Owned>("GET", one(name)).catch((problem) => {
-            if (problem instanceof CallError && problem.status === 404) return undefined;
-            throw problem;
-          });
-          return before ? put(name, [...before.rules, ruleOf(entered)])
-            : call("POST", `${base}/${kind}`, [{ [key]: name, rules: [ruleOf(entered)] }]);
-        }} />}
+        act={(entered) => change(`${entered.name}`, (present) => [...present, ruleOf(entered)])} />}
       columns={[
         { title: kind === "users" ? "user.name" : "client.id", kind: "wide", cell: (x) => <span class="name">{x[key]}</span> },
-        { title: "rules.title", kind: "wide", cell: (x) => <Rules_ of={x.rules}
-          put={(next) => put(x[key] ?? "", next).then(again)} /> },
+        { title: "rules.title", kind: "wide", cell: (x) => <Rules_ of={x.rules} change={(how) => change(x[key] ?? "", how)} /> },
       ]} />
   );
 }

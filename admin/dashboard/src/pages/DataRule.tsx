@@ -1,6 +1,6 @@
 // One data rule, or a new one: what it has done, its statement with a test, its actions.
 
-import { useState } from "preact/hooks";
+import { useRef, useState } from "preact/hooks";
 import { call, CallError, path } from "../api";
 import { Backlog } from "../data/Backlog";
 import { RuleActions } from "../data/RuleActions";
@@ -12,12 +12,16 @@ import { serverText } from "../messages";
 import { Act, Dialog } from "../parts/Dialog";
 import { Amount, Badge, Empty, Failure, say } from "../parts/Notice";
 import { Facts } from "../parts/Table";
-import { go, link, route } from "../route";
+import { Unsaved } from "../parts/Unsaved";
+import { go, leave, link, route } from "../route";
 import { mayChange } from "../session";
-import { count, t } from "../texts";
+import { count, t, type TextKey } from "../texts";
 import { useAnswer } from "../useAnswer";
 
 const blank: Draft = { id: "", description: "", sql: 'SELECT\n  *\nFROM\n  "t/#"', actions: [], store_qos0: false };
+
+const titles: Record<keyof Draft, TextKey> = {
+  id: "setting.name", description: "setting.description", sql: "setting.sql", actions: "actions.title", store_qos0: "data_rule.qos0" };
 
 type Change = Partial<DataRule>;
 
@@ -38,7 +42,7 @@ function Figures({ id }: { id: string }) {
         ["counter.dropped", <Amount of={of("actions.discarded")} tone="bad" />],
       ]} />
       <Act label="counter.reset" quiet act={() => call("PUT", path`rules/${id}/metrics/reset`)} done={again} />
-      {value.last_failure && <p class="notice"><b>{t("data_rule.last_failure")}</b> {value.last_failure}</p>}
+      {value.last_failure && <p class="notice"><b>{t("data_rule.last_failure")}</b> {serverText(value.last_failure)}</p>}
     </div>
   );
 }
@@ -52,15 +56,33 @@ function Editor({ of: rule, save }: { of?: DataRule; save: (change: Change) => P
   const draft = { ...saved, ...edits };
   const fixed = !mayChange() || rule?.from_file === true;
   const checked = useChecked(draft, rule, mayChange());
-  const edit = (more: Partial<Draft>) => setEdits((before) => ({ ...before, ...more }));
+  // The stored value of each field when its edit began.
+  const base = useRef<Partial<Draft>>({});
+  const touched = Object.keys(edits) as (keyof Draft)[];
+  const edit = (more: Partial<Draft>) => {
+    for (const name of Object.keys(more) as (keyof Draft)[])
+      if (!(name in edits)) Object.assign(base.current, { [name]: saved[name] });
+    setEdits((before) => ({ ...before, ...more }));
+  };
+  const change = async (id: string) => {
+    const present = await call<DataRule>("GET", path`rules/${id}`);
+    const stale = touched.filter((name) => JSON.stringify(present[name]) !== JSON.stringify(base.current[name]));
+    base.current = present;
+    if (stale.length > 0) throw new Error(t("form.stale", { names: stale.map((name) => t(titles[name])).join(", ") }));
+    await save(edits);
+  };
+  const discard = () => {
+    setEdits({});
+    fail(undefined);
+  };
   const submit = () => {
     work(true);
     fail(undefined);
-    save(rule ? edits : { ...draft, id: draft.id || undefined }).then(() => setEdits({}), fail).finally(() => work(false));
+    (rule ? change(rule.id) : save({ ...draft, id: draft.id || undefined })).then(discard, fail).finally(() => work(false));
   };
   const text = (name: "id" | "description") => (
     <label class="field">
-      <span>{t(name === "id" ? "setting.name" : "setting.description")}</span>
+      <span>{t(titles[name])}</span>
       <input name={name} value={draft[name]} readOnly={fixed} autocomplete="off" onInput={(event) => edit({ [name]: event.currentTarget.value })} />
     </label>
   );
@@ -85,9 +107,11 @@ function Editor({ of: rule, save }: { of?: DataRule; save: (change: Change) => P
       {!fixed && (
         <p class="saving">
           <button type="button" class="main" disabled={busy} onClick={submit}>{t("data_rule.save")}</button>{" "}
-          {Object.keys(edits).length > 0 && <Badge tone="warn">{t("data_rule.unsaved")}</Badge>}
+          {touched.length > 0 && (
+            <><button type="button" onClick={discard}>{t("act.cancel")}</button> <Badge tone="warn">{t("data_rule.unsaved")}</Badge></>)}
         </p>
       )}
+      {touched.length > 0 && !busy && <Unsaved />}
     </>
   );
 }
@@ -124,13 +148,13 @@ export function DataRulePage() {
             <Act label={rule.enable ? "act.disable" : "act.enable"} title={id} text={rule.enable && t("data_rule.disable_help")}
               act={() => put({ enable: !rule.enable })} />
             <Act label="act.delete" danger title={t("resource.delete_ask", { id })} text={t("data_rule.delete_help")}
-              impact={["rules delete", { id }]} act={() => call("DELETE", at)} done={() => go(link("data-rules"))} />
+              impact={["rules delete", { id }]} act={() => call("DELETE", at)} done={() => leave(link("data-rules"))} />
           </span>
         )}
       </div>
       {error && <Failure error={error} again={again} />}
       {rule?.from_file && <p class="notice">{t("data_rule.of_file")}</p>}
-      {rule?.stopped && <p class="notice bad"><b>{t("data_rule.stopped")}</b> {rule.stopped}</p>}
+      {rule?.stopped && <p class="notice bad"><b>{t("data_rule.stopped")}</b> {serverText(rule.stopped)}</p>}
       {rule && <Backlog of={rule} />}
       {rule && <Figures id={id} />}
       {rule || !id ? <Editor of={rule} save={rule ? put : create} /> : !error && <Empty>{t("wait")}</Empty>}

@@ -2,6 +2,7 @@
 
 import { Counted, RuleState } from "../data/Status";
 import type { DataRule } from "../data/types";
+import { serverText } from "../messages";
 import { List } from "../parts/List";
 import { go, link } from "../route";
 import { mayChange } from "../session";
@@ -20,7 +21,7 @@ export function DataRules() {
           { title: "data_rule.from", cell: (x) => <code>{x.from.join(", ")}</code> },
           { title: "actions.title", minor: true, cell: (x) => x.actions
             .map((action) => (typeof action === "string" ? action : known(`action.${action.function}`))).join(", ") },
-          { title: "resource.state", cell: (x) => <><RuleState of={x} /><small class="why">{x.stopped}</small></> },
+          { title: "resource.state", cell: (x) => <><RuleState of={x} /><small class="why">{serverText(x.stopped)}</small></> },
           { title: "resource.messages", cell: (x) => <Counted kind="rules" id={x.id} /> },
         ]} />
     </>

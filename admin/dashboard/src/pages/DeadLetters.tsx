@@ -2,8 +2,9 @@
 
 import { call, path, withQuery } from "../api";
 import type { DeadLetter, DeadLetterQueue, DeadLetterQueues } from "../data/types";
+import { DialogButton } from "../devices/parts";
 import { serverText } from "../messages";
-import { Act } from "../parts/Dialog";
+import { Act, Dialog } from "../parts/Dialog";
 import { Amount, Empty, Failure, say } from "../parts/Notice";
 import { Payload } from "../parts/Payload";
 import { Table } from "../parts/Table";
@@ -27,13 +28,19 @@ async function replay(queue: string): Promise<void> {
   say(t("dead.replayed", { replayed, failed }));
 }
 
-function Buttons({ queue, done }: { queue: string; done: () => void }) {
+/** Letters that fail after the dialog has counted are not purged. */
+function Buttons({ queue, newest, done }: { queue: string; newest: number; done: () => void }) {
   return (
     <>
       <Act label="dead.replay" quiet title={t("dead.replay_ask", { queue })} text={t("dead.replay_help")}
         act={() => replay(queue)} done={done} />
-      <Act label="dead.purge" quiet danger title={t("dead.purge_ask", { queue })} text={t("dead.purge_help")}
-        impact={["dead-letters purge", { queue }]} act={() => call("DELETE", path`dead_letters/${queue}`)} done={done} />
+      <DialogButton label="dead.purge" quiet dialog={(close) => (
+        <Dialog danger title={t("dead.purge_ask", { queue })} button={t("dead.purge")} close={close}
+          impact={["dead-letters purge", { queue, up_to: `${newest}` }]}
+          act={() => call("DELETE", withQuery(path`dead_letters/${queue}`, { up_to: newest })).then(done)}>
+          <p>{t("dead.purge_help")}</p>
+        </Dialog>
+      )} />
     </>
   );
 }
@@ -54,7 +61,7 @@ function Queues() {
             { title: "resource.messages", kind: "number", cell: (x) => <Amount of={x.count} tone="bad" /> },
             { title: "message.size", kind: "number", minor: true, cell: (x) => bytes(x.bytes) },
             { title: "dead.oldest", minor: true, cell: (x) => clock(Date.parse(x.oldest_at)) },
-            { title: "", kind: "act", cell: (x) => <Buttons queue={x.queue} done={again} /> },
+            { title: "", kind: "act", cell: (x) => <Buttons queue={x.queue} newest={x.newest_id} done={again} /> },
           ]} />
           <p class="count">{value.max_bytes === 0 ? t("dead.taken", { used: bytes(value.bytes) })
             : t("dead.used", { used: bytes(value.bytes), limit: bytes(value.max_bytes) })}</p>
@@ -69,10 +76,13 @@ function Letters({ queue, after }: { queue: string; after?: string }) {
     withQuery(path`dead_letters/${queue}`, { after, limit: 50 }), 5_000);
   return (
     <>
-      <div class="head"><h2 class="name">{queue}</h2><span class="actions"><Buttons queue={queue} done={again} /></span></div>
+      <div class="head">
+        <h2 class="name">{queue}</h2>
+        {value && value.meta.count > 0 && <span class="actions"><Buttons queue={queue} newest={value.meta.newest_id} done={again} /></span>}
+      </div>
       {error && <Failure error={error} again={again} />}
       {!value && !error && <Empty>{t("wait")}</Empty>}
-      {value?.data.length === 0 && <Empty>{t("dead.none")}</Empty>}
+      {value?.data.length === 0 && <Empty>{t(value.meta.count > 0 ? "page.end" : "dead.none")}</Empty>}
       {value && value.data.length > 0 && <Table<DeadLetter> id={(x) => `${x.id}`} label="dead.title" rows={value.data} columns={[
         { title: "dead.failed_at", cell: (x) => clock(Date.parse(x.failed_at)) },
         { title: "message.topic", cell: (x) => <code>{x.topic}</code> },

@@ -2,7 +2,7 @@
 
 import { useEffect, useState } from "preact/hooks";
 import { call, CallError, path, withQuery } from "../api";
-import { Act, type Entered, type Field } from "../parts/Dialog";
+import { Act, changesIn, type Entered, type Field } from "../parts/Dialog";
 import { Amount, Badge, Empty, Failure } from "../parts/Notice";
 import { Facts, Table } from "../parts/Table";
 import type { Reply } from "../replies";
@@ -22,12 +22,13 @@ const limitFields = (x?: Tenant): Field[] => [
   { name: "storage", label: "tenant.storage_percent", kind: "number", optional: true, value: x && !x.storage_is_default ? `${x.storage_percent}` : "", help: "tenant.storage_help" },
 ];
 
-function setLimits(name: string, entered: Entered): Promise<unknown> {
-  const limit = (field: string) => entered[field] || "infinity";
+/** A limit that is missing in `entered` stays as it is. */
+function setLimits(name: string, entered: Partial<Entered>): Promise<unknown> {
+  const limit = (field: string, key: string, ifEmpty = "infinity") => (field in entered ? { [key]: entered[field] || ifEmpty } : undefined);
   return call("PUT", path`mt/ns/${name}/config`, {
-    session: { max_sessions: limit("max_sessions") },
-    limiter: { tenant: { messages: { rate: limit("messages") }, bytes: { rate: limit("bytes") } } },
-    storage: { percent: entered.storage || "default" },
+    session: limit("max_sessions", "max_sessions"),
+    limiter: { tenant: { messages: limit("messages", "rate"), bytes: limit("bytes", "rate") } },
+    storage: limit("storage", "percent", "default"),
   });
 }
 
@@ -106,7 +107,7 @@ export function Tenants() {
         { title: "", kind: "act", cell: (x) => (
           <>
             <Act label="tenant.limits" quiet title={t("tenant.limits_of", { name: x.namespace })} fields={limitFields(x)}
-              act={(entered) => setLimits(x.namespace, entered)} done={names.again} />
+              act={(entered) => setLimits(x.namespace, changesIn(entered, limitFields(x)))} done={names.again} />
             <Act label="act.delete" quiet danger title={t("people.delete_ask", { name: x.namespace })} text={t("tenant.delete_help")}
               impact={["tenant delete", { name: x.namespace }]} act={() => call("DELETE", path`mt/ns/${x.namespace}`)} done={names.again} />
           </>

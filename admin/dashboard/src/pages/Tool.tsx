@@ -26,9 +26,11 @@ const subscription: Field[] = [
 function Publish() {
   const [result, tell] = useState<TextKey>();
   const [error, fail] = useState<Error>();
+  const [busy, work] = useState(false);
   const submit = async (event: Event) => {
     event.preventDefault();
     const { topic, payload, qos, retain, receipt_for } = read(event.currentTarget as HTMLFormElement, message);
+    work(true);
     tell(undefined);
     fail(undefined);
     try {
@@ -38,12 +40,13 @@ function Publish() {
     } catch (problem) {
       fail(problem as Error);
     }
+    work(false);
   };
   return (
     <form onSubmit={submit}>
       <h2>{t("tool.publish")}</h2>
       {message.map((field) => <FieldInput field={field} />)}
-      <button type="submit" class="main">{t("tool.publish")}</button>
+      <button type="submit" class="main" disabled={busy}>{t("tool.publish")}</button>
       <p role="status">{result && t(result)}</p>
       {error && <Failure error={error} />}
     </form>

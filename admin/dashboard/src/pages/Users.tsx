@@ -38,7 +38,7 @@ export function Users() {
             <>
               <Act label="user.password" quiet title={t("user.password_for", { name: x.user_id })}
                 fields={[{ name: "password", label: "user.password_new", kind: "password" }]}
-                act={({ password }) => call("PUT", `${users}/${path`${x.user_id}`}`, { password, is_superuser: x.is_superuser ?? false })}
+                act={({ password }) => call("PUT", `${users}/${path`${x.user_id}`}`, { password })}
                 done={() => say(t("user.changed", { name: x.user_id }))} />
               <Act label="act.delete" quiet danger title={t("user.delete_ask", { name: x.user_id })} text={t("user.delete_help")}
                 impact={["mqtt-user delete", { name: x.user_id, tenant: x.namespace ?? "" }]} act={() => call("DELETE", `${users}/${path`${x.user_id}`}`)} done={again} />

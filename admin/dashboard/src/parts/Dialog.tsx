@@ -25,6 +25,7 @@ export interface Field {
   rows?: number;
   /** A number may have a fraction. */
   step?: "any";
+  range?: [min: number, max: number];
 }
 
 /** What was entered: checks as booleans, the rest as text. */
@@ -46,7 +47,8 @@ export function FieldInput({ field }: { field: Field }) {
     input = <textarea {...common} rows={field.rows ?? 4} spellcheck={false} placeholder={field.placeholder}>{`${value ?? ""}`}</textarea>;
   else
     // Preact types the attributes for each kind of input, and cannot match a union of kinds.
-    input = <input {...common} type={kind as "text"} step={field.step} defaultValue={`${value ?? ""}`} spellcheck={false}
+    input = <input {...common} type={kind as "text"} step={field.step} min={field.range?.[0]} max={field.range?.[1]}
+      defaultValue={`${value ?? ""}`} spellcheck={false}
       placeholder={field.placeholder} autocomplete={kind === "password" ? "new-password" : "off"} />;
   return (
     <label class={kind === "check" ? "check" : "field"}>
@@ -75,6 +77,11 @@ export function read(form: HTMLFormElement, fields: Field[]): Entered {
   const data = new FormData(form);
   return Object.fromEntries(fields.map(({ name, kind }) => [
     name, kind === "check" ? data.has(name) : `${data.get(name) ?? ""}`]));
+}
+
+/** Only the entries that the user has changed. Sending the others would undo what a colleague has changed meanwhile. */
+export function changesIn(entered: Entered, fields: Field[]): Partial<Entered> {
+  return Object.fromEntries(fields.filter(({ name, value = "" }) => entered[name] !== value).map(({ name }) => [name, entered[name]]));
 }
 
 /** What an `act` returns if the dialog has another step. */
@@ -159,6 +166,8 @@ export function Act({ label, title, text, danger, impact, quiet, fields, act, do
   done?: () => void;
 }) {
   const [open, show] = useState(false);
+  // When a colleague has been faster, an open "Pause" must not turn into "Resume".
+  useLayoutEffect(() => show(false), [label]);
   if (!mayChange()) return null;
   return (
     <>

@@ -3,7 +3,7 @@
 import { useState } from "preact/hooks";
 import { call, withQuery } from "../api";
 import { DialogButton, timeText } from "../devices/parts";
-import { Act, Dialog, type Entered, type Field } from "../parts/Dialog";
+import { Act, changesIn, Dialog, type Entered, type Field } from "../parts/Dialog";
 import { List } from "../parts/List";
 import { Empty, Failure } from "../parts/Notice";
 import { Facts } from "../parts/Table";
@@ -20,7 +20,7 @@ const limitFields = (of?: Stream): Field[] => [
   { name: "size", label: "stream.limit", value: of?.limits.max_shard_message_bytes, optional: !of, help: "stream.limit_help" },
 ];
 
-const limitsOf = ({ retention, size }: Entered): object => (
+const limitsOf = ({ retention, size }: Partial<Entered>): object => (
   { data_retention_period: retention, limits: size ? { max_shard_message_bytes: size } : undefined });
 
 const sizeText = (x: Stream): string =>
@@ -81,7 +81,8 @@ function StreamPage({ name, namespace }: { name: string; namespace: string }) {
           <span class="actions">
             <DialogButton label="act.edit" dialog={(close) => (
               <Dialog title={name} button={t("act.keep")} fields={limitFields(stream)} close={close}
-                impact={["stream set", { name, tenant: namespace }]} act={(entered) => call("PUT", at, limitsOf(entered)).then(again)}>
+                impact={["stream set", { name, tenant: namespace }]}
+                act={(entered) => call("PUT", at, limitsOf(changesIn(entered, limitFields(stream)))).then(again)}>
                 <p>{t("stream.change_help")}</p>
               </Dialog>
             )} />

@@ -7,8 +7,8 @@ import { Badge, explain, say } from "../parts/Notice";
 import { link } from "../route";
 import { mayChange } from "../session";
 import { known, t } from "../texts";
-import { nameIn, written, type Declared, type Translate } from "./schema";
-import { draftOf, SettingInput, valueOf, type Draft } from "./SettingInput";
+import { nameIn, written, type Declared, type Schema, type Translate } from "./schema";
+import { differ, draftOf, isChange, SettingInput, valueOf, type Draft, type Edit } from "./SettingInput";
 
 /** Shows the parts between backticks as code. */
 const withCode = (text: string) => text.split("`").map((part, i) => (i % 2 === 1 ? <code>{part}</code> : part));
@@ -63,10 +63,11 @@ function problemsOf(error: Error | undefined, settings: Declared[], translate: T
   });
 }
 
-export function SectionForm({ section, about, settings, drafts, setDraft, translate, done }: {
+export function SectionForm({ section, about, settings, edits, setEdit, translate, load, done }: {
   section: string; about: string; settings: Declared[]; translate: Translate;
-  /** The unsaved values by key. They outlast the form, which a search or another subject hides. */
-  drafts: Record<string, Draft | undefined>; setDraft: (key: string, draft?: Draft) => void;
+  /** The unsaved values by key. */
+  edits: Record<string, Edit | undefined>; setEdit: (key: string, edit?: Edit) => void;
+  load: () => Promise<Schema>;
   /** Shows the values that are now in force. */
   done: () => Promise<void>;
 }) {
@@ -75,14 +76,15 @@ export function SectionForm({ section, about, settings, drafts, setDraft, transl
   const form = useRef<HTMLFormElement>(null);
   // The button stays in sight, but the field of an error may not.
   useEffect(() => void form.current?.querySelector("li [role=alert]")?.scrollIntoView({ block: "center" }), [failure]);
-  const edited = settings.filter((x) => drafts[x.key] !== undefined);
+  const editOf = ({ key }: Declared) => (isChange(edits[key]) ? edits[key] : undefined);
+  const edited = settings.filter(editOf);
   const send = async (request: Promise<unknown>, sent: Declared[]) => {
     work(true);
     fail(undefined);
     try {
       await request;
       await done();
-      sent.forEach((x) => setDraft(x.key));
+      sent.forEach((x) => setEdit(x.key));
       say(t("settings.saved"));
     } catch (error) {
       fail({ error: error as Error, key: sent.length === 1 ? sent[0]?.key : undefined });
@@ -90,15 +92,26 @@ export function SectionForm({ section, about, settings, drafts, setDraft, transl
     }
     work(false);
   };
+  /** A list is saved whole, which would erase the entries that a colleague has added. */
+  const refuseStaleLists = async () => {
+    const lists = edited.filter((x) => x.type.startsWith("list"));
+    const present = lists.length > 0 ? (await load()).settings.filter((x) => lists.some(({ key }) => key === x.key)) : [];
+    const stale = present.filter((x) => differ(draftOf(x), editOf(x)?.base));
+    stale.forEach((x) => setEdit(x.key, { draft: editOf(x)?.draft ?? "", base: draftOf(x) }));
+    if (stale.length > 0) throw new Error(t("form.stale", { names: stale.map((x) => x.key).join(", ") }));
+  };
+  const put = (): Promise<unknown> => {
+    const values = edited.map((x) => [nameIn(section, x.key), valueOf(x, editOf(x)?.draft ?? "")] as const);
+    // A setting outside the sections has a route of its own.
+    return section === "" ? Promise.all(values.map(([key, value]) => call("PUT", path`configs/${key}`, value)))
+      : call("PUT", path`configs/${section}`, Object.fromEntries(values));
+  };
   const save = (event: Event) => {
     event.preventDefault();
-    const values = edited.map((x) => [nameIn(section, x.key), valueOf(x, drafts[x.key] ?? "")] as const);
-    // A setting outside the sections has a route of its own.
-    void send(section === "" ? Promise.all(values.map(([key, value]) => call("PUT", path`configs/${key}`, value)))
-      : call("PUT", path`configs/${section}`, Object.fromEntries(values)), edited);
+    void send(refuseStaleLists().then(put), edited);
   };
   const cancel = () => {
-    edited.forEach((x) => setDraft(x.key));
+    settings.forEach((x) => setEdit(x.key));
     fail(undefined);
   };
   const problems = problemsOf(failure?.error, settings, translate);
@@ -109,8 +122,8 @@ export function SectionForm({ section, about, settings, drafts, setDraft, transl
       <p class="lead">{withCode(translate(about))}</p>
       <ul>
         {settings.map((x) => (
-          <Row key={x.key} of={x} draft={drafts[x.key]} problems={problemsAt(x.key)} translate={translate}
-            change={(draft) => setDraft(x.key, JSON.stringify(draft) === JSON.stringify(draftOf(x)) ? undefined : draft)}
+          <Row key={x.key} of={x} draft={editOf(x)?.draft} problems={problemsAt(x.key)} translate={translate}
+            change={(draft) => setEdit(x.key, { draft, base: editOf(x)?.base ?? draftOf(x) })}
             reset={() => void send(call("POST", path`configs_reset/${x.key}`), [x])} />))}
       </ul>
       {edited.length > 0 && (

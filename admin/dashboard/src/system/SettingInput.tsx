@@ -15,6 +15,12 @@ const tableColumns: Record<string, Record<string, string[]>> = {
 /** What a field holds: the entries of a table, or else text. */
 export type Draft = string | Entry[];
 
+/** @param base  what the field held when its edit began */
+export interface Edit { draft: Draft; base: Draft }
+
+export const differ = (a?: Draft, b?: Draft) => JSON.stringify(a) !== JSON.stringify(b);
+export const isChange = (edit?: Edit): edit is Edit => differ(edit?.draft, edit?.base);
+
 export function draftOf({ type, value }: Declared): Draft {
   if (type === "list of tables") return value as Entry[];
   return Array.isArray(value) ? value.join("\n") : `${value}`;

@@ -7,6 +7,7 @@ import { Act, Choice } from "../parts/Dialog";
 import { Filters } from "../parts/List";
 import { Empty, Failure } from "../parts/Notice";
 import { pairLines, Table } from "../parts/Table";
+import { Unsaved } from "../parts/Unsaved";
 import { refine, route } from "../route";
 import { mayChange } from "../session";
 import { t } from "../texts";
@@ -15,7 +16,7 @@ import { useAnswer } from "../useAnswer";
 import { Effects } from "./Effects";
 import { useHelp, written, type Changes, type Declared, type Schema } from "./schema";
 import { SectionForm } from "./SectionForm";
-import type { Draft } from "./SettingInput";
+import { isChange, type Edit } from "./SettingInput";
 
 /** The sections of each subject, by the first part of their names. Any other belongs to `cluster`. */
 const subjects = {
@@ -60,21 +61,23 @@ export function Settings() {
   const changes = useAnswer<Changes>("configs_changed", 5_000);
   const nodes = useAnswer<Node[]>("nodes").value?.map(({ node }): [string, string] => [node, node]) ?? [];
   const translate = useHelp();
-  const [drafts, setDrafts] = useState<Record<string, Draft | undefined>>({});
-  const setDraft = (key: string, draft?: Draft) => setDrafts((all) => ({ ...all, [key]: draft }));
+  const [edits, setEdits] = useState<Record<string, Edit | undefined>>({});
+  const setEdit = (key: string, edit?: Edit) => setEdits((all) => ({ ...all, [key]: edit }));
+  const load = () => call<Schema>("GET", source);
   const done = async () => {
     changes.again();
-    await call<Schema>("GET", source).then(replace, again);
+    await load().then(replace, again);
   };
   const words = (query.key ?? "").toLowerCase().split(/\s+/).filter(Boolean);
   const subject = words.length > 0 ? undefined : subjectNames.find((x) => x === query.subject) ?? "mqtt";
   const matches = (x: Declared) => words.every((word) => `${x.key} ${x.help} ${translate(x.help)}`.toLowerCase().includes(word));
-  const shown = value?.settings.filter((x) => (subject ? subjectOf(x) === subject : matches(x))) ?? [];
+  // An edited setting stays in sight until it is saved, whatever is searched.
+  const shown = value?.settings.filter((x) => edits[x.key] || (subject ? subjectOf(x) === subject : matches(x))) ?? [];
   const forms = value?.sections.flatMap(({ name, about }) => {
     const settings = shown.filter((x) => x.section === name);
     return settings.length === 0 ? []
       : [<SectionForm key={name} section={name} about={about} settings={settings}
-        drafts={drafts} setDraft={setDraft} translate={translate} done={done} />];
+        edits={edits} setEdit={setEdit} translate={translate} load={load} done={done} />];
   }) ?? [];
   const failure = error ?? changes.error;
   return (
@@ -94,6 +97,7 @@ export function Settings() {
             {t(`settings.subject.${x}`)}
           </button>))}
       </div>
+      {Object.values(edits).some(isChange) && <Unsaved />}
       {/* After a failure, the values could be those of the node that was chosen before. */}
       {subject === "changed" ? changes.value && <ChangedSections of={changes.value} done={done} />
         : error && query.node && query.node !== value?.node ? null
