@@ -1,6 +1,7 @@
 // Calls of the HTTP API, relative to where this page was loaded from.
 
 import type { PageMeta } from "./replies";
+import { missingScope } from "./rights";
 import { begin, end, session } from "./session";
 
 export class CallError extends Error {
@@ -46,6 +47,8 @@ export function requestHeaders(proof: string | undefined): Record<string, string
 
 export async function send(method: string, to: string, body?: unknown, signal?: AbortSignal,
   proof = session.get()?.proof): Promise<Response> {
+  const scope = missingScope(to);
+  if (scope) throw new CallError(403, "FORBIDDEN", `this key lacks the scope ${scope}`);
   const headers = requestHeaders(proof);
   if (body !== undefined) headers["Content-Type"] = "application/json";
   return checked(await fetch(`api/v5/${to}`, {

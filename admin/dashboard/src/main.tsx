@@ -12,8 +12,9 @@ import { ExpiredPassword } from "./parts/OwnPassword";
 import { Login } from "./pages/Login";
 import { Overview } from "./pages/Overview";
 import { Troubles } from "./pages/Troubles";
+import { mayOpen, pageAt } from "./rights";
 import { route } from "./route";
-import { begin, end, mayOpen, pageAt, session } from "./session";
+import { begin, end, session } from "./session";
 import { apply, language, loadTexts } from "./settings";
 import { t, type TextKey } from "./texts";
 
@@ -82,7 +83,7 @@ function Page() {
   return (
     <Shell>
       {(!Shown || !listOf[page]) && <h1>{t(title)}</h1>}
-      {Shown ? <Shown key={`${page}/${subject}`} /> : <Empty>{t("error.no_page_help")}</Empty>}
+      {Shown ? <Shown key={`${page}/${subject}`} /> : <Empty>{t(page in pages ? "error.page_withheld" : "error.no_page_help")}</Empty>}
     </Shell>
   );
 }

@@ -1,26 +1,26 @@
-// Translates what the broker says in English: errors, reasons and the help of settings.
+// Translates what the broker says in English: errors, reasons and the help of settings. The English
+// dashboard replaces only the advice that is meant for the API or the command line.
 
-import { language, messagePatterns } from "./settings";
+import { language, messagePatterns, type Language } from "./settings";
 
 interface Pattern {
   /** The English text around its values. */
   pieces: string[];
-  chinese: string;
+  /** Empty for a clause that is left out. */
+  replacement: string;
 }
 
 /** Longer texts quote a user's data, and are not worth the search. */
 const LENGTH_MAX = 2_000;
-const separators: [english: string, chinese: string][] = [["; ", "；"], [": ", "："]];
+const separators: Record<Language, string>[] = [{ en: "; ", zh: "；" }, { en: ": ", zh: "：" }];
 
-let patterns: Pattern[] = [];
+const patterns: Partial<Record<Language, Pattern[]>> = {};
 
 /** The most specific pattern comes first. */
 function allPatterns(): Pattern[] {
-  if (patterns.length === 0)
-    patterns = Object.entries(messagePatterns)
-      .map(([english, chinese]) => ({ pieces: english.split("{}"), chinese }))
-      .sort((a, b) => b.pieces.join("").length - a.pieces.join("").length);
-  return patterns;
+  return patterns[language.get()] ??= Object.entries(messagePatterns[language.get()])
+    .map(([english, replacement]) => ({ pieces: english.split("{}"), replacement }))
+    .sort((a, b) => b.pieces.join("").length - a.pieces.join("").length);
 }
 
 /** The values of the text, if it fits the pattern. Each ends where the next piece first occurs. */
@@ -39,9 +39,9 @@ function valuesIn(text: string, [first = "", ...rest]: string[]): string[] | und
 
 /** Fills `{}` with the next value, and `{2}` with the second one. Only a value at `{+}` or `{2+}`
  * is the broker's own text. The others are names and the like, which stay as they are. */
-function filled(chinese: string, values: string[]): string {
+function filled(replacement: string, values: string[]): string {
   let next = 0;
-  return chinese.replace(/\{(\d?)(\+?)\}/g, (_, number: string, isText: string) => {
+  return replacement.replace(/\{(\d?)(\+?)\}/g, (_, number: string, isText: string) => {
     const value = values[number ? Number(number) - 1 : next++] ?? "";
     return isText ? translate(value) : value;
   });
@@ -50,7 +50,7 @@ function filled(chinese: string, values: string[]): string {
 /** Whether the values are more than pieces of another sentence that happens to fit. */
 function areValues(values: string[], pieces: string[]): boolean {
   // A value does not reach into another clause.
-  if (values.some((x) => /[;:] /.test(x) && !(x in messagePatterns))) return false;
+  if (values.some((x) => /[;:] /.test(x) && !(x in messagePatterns[language.get()]))) return false;
   const [first = ""] = values;
   // `check {}` is no translation of "check the disk".
   if (/^(the )?\w+ \{\}$/.test(pieces.join("{}"))) return /^("[^"]*"|\S+)$/.test(first);
@@ -60,16 +60,16 @@ function areValues(values: string[], pieces: string[]): boolean {
 
 /** A text that no pattern covers is translated clause by clause. */
 function translate(text: string): string {
-  for (const { pieces, chinese } of allPatterns()) {
+  for (const { pieces, replacement } of allPatterns()) {
     const values = valuesIn(text, pieces);
-    if (values && areValues(values, pieces)) return filled(chinese, values);
+    if (values && areValues(values, pieces)) return filled(replacement, values);
   }
-  for (const [english, chinese] of separators) {
-    const at = text.indexOf(english);
+  for (const separator of separators) {
+    const at = text.indexOf(separator.en);
     if (at < 0) continue;
-    const clauses = [text.slice(0, at), text.slice(at + english.length)];
+    const clauses = [text.slice(0, at), text.slice(at + separator.en.length)];
     const translated = clauses.map(translate);
-    return translated.join("") === clauses.join("") ? text : translated.join(chinese);
+    return translated.join("") === clauses.join("") ? text : translated.filter(Boolean).join(separator[language.get()]);
   }
   return text;
 }
@@ -78,5 +78,5 @@ function translate(text: string): string {
  * stays as it is. */
 export function serverText(text: string | null | undefined): string {
   if (!text) return "";
-  return language.get() === "zh" && text.length <= LENGTH_MAX ? translate(text) : text;
+  return text.length <= LENGTH_MAX ? translate(text) : text;
 }

@@ -14,6 +14,8 @@ export interface Session {
   tenant?: string;
   /** Whether the server shows message payloads to this session. */
   payloads?: boolean;
+  /** The scopes of an API key that lists any. */
+  scopes?: string[];
   /** Whether the user has a password here, and not in a directory. */
   local?: boolean;
   /** When the token expires, in milliseconds since 1970. */
@@ -89,24 +91,4 @@ export function mayChange(): boolean {
 
 export function seesPayloads(): boolean {
   return mayChange() || session.get()?.payloads === true;
-}
-
-export function isAuditor(): boolean {
-  return session.get()?.role === "auditor";
-}
-
-/** A tenant has only the pages whose routes filter by tenant. */
-export function mayOpen(page: string): boolean {
-  if (isAuditor()) return page === "audit";
-  if (!ownTenant()) return page !== "tenant";
-  if (session.get()?.role === "publisher") return page === "tool";
-  if (page === "keys") return mayChange() && isUser();
-  if (page === "tool") return seesPayloads();
-  return ["", "search", "tenant", "clients", "client", "topics", "groups", "retained", "delayed", "streams", "users",
-    "devices", "device", "device-import", "device-kinds", "jobs", "job", "files"].includes(page);
-}
-
-/** The page that an address names. An auditor and a tenant's publisher have no home page. */
-export function pageAt(page: string): string {
-  return page === "" && !mayOpen(page) ? (isAuditor() ? "audit" : "tool") : page;
 }

@@ -44,8 +44,8 @@ system.addEventListener("change", apply);
 /** A dictionary is empty until its language is chosen, so that a browser loads only one. */
 export const dictionaries: Record<Language, Record<string, string>> = { en: {}, zh: {} };
 
-/** The broker's own messages in Chinese, by their English patterns; see messages.ts. */
-export let messagePatterns: Record<string, string> = {};
+/** What each language says in place of the broker's own messages, by their patterns; see messages.ts. */
+export const messagePatterns: Record<Language, Record<string, string>> = { en: {}, zh: {} };
 
 /** The build splits each language into the texts of the first page's code, and the rest. */
 type Part = "first" | "rest";
@@ -55,13 +55,12 @@ const textFiles: Record<Language, Record<Part, () => Promise<{ default: Record<s
   zh: { first: () => import("../generated/zh.first.json"), rest: () => import("../generated/zh.rest.json") },
 };
 
-async function loadMessages(): Promise<void> {
-  messagePatterns = (await import("../texts/messages.zh.json")).default;
-}
+const messageFiles = { en: () => import("../texts/messages.en.json"), zh: () => import("../texts/messages.zh.json") };
 
 export async function loadTexts(of: Language, part: Part): Promise<void> {
-  const [texts] = await Promise.all([textFiles[of][part](), of === "zh" ? loadMessages() : undefined]);
+  const [texts, messages] = await Promise.all([textFiles[of][part](), messageFiles[of]()]);
   Object.assign(dictionaries[of], texts.default);
+  messagePatterns[of] = messages.default;
 }
 
 export function choose(settings: { language?: Language; theme?: Theme }): void {

@@ -6,11 +6,14 @@ import { dictionaries, language } from "./settings";
 export type TextKey = keyof typeof en;
 export type Values = Record<string, string | number>;
 
-/** The text, with `{name}` replaced by the value of that name. */
+/** The text, with `{n}` replaced by the value of that name, and `{n:row|rows}` by the form that fits the value. */
 export function t(key: TextKey, values: Values = {}): string {
-  return (dictionaries[language.get()][key] ?? key).replace(/\{(\w+)\}/g, (whole, name: string) => {
+  const text = dictionaries[language.get()][key] ?? key;
+  return text.replace(/\{(\w+)(?::([^|}]+)\|([^}]+))?\}/g, (whole, name: string, one?: string, several?: string) => {
     const value = values[name];
-    return value === undefined ? whole : typeof value === "number" ? count(value) : value;
+    if (value === undefined) return whole;
+    if (one && several) return `${value}` === "1" ? one : several;
+    return typeof value === "number" ? count(value) : value;
   });
 }
 
@@ -28,7 +31,7 @@ export function count(value: number): string {
 
 /** A measurement, whose small digits matter. */
 export function precise(value: number): string {
-  return value.toLocaleString(locale(), { maximumSignificantDigits: 10 });
+  return value.toLocaleString(locale(), { maximumSignificantDigits: 15 });
 }
 
 /** 12,345 as 12.3k: for places where the width must not change. */

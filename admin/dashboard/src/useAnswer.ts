@@ -1,7 +1,7 @@
 // An answer of the server in a component, asked for again while somebody looks.
 
 import { useCallback, useEffect, useRef, useState } from "preact/hooks";
-import { call } from "./api";
+import { call, CallError } from "./api";
 
 export interface Answer<T> {
   /** The last good one, also while the server does not answer. */
@@ -25,7 +25,9 @@ export function useAnswer<T>(to: string | undefined, every = 0, load?: (signal: 
     const stop = new AbortController();
     let timer = 0;
     let asked = 0;
+    let isRefused = false;
     const ask = async () => {
+      if (isRefused) return;
       const mine = ++asked;
       // Nobody sees a page in the background: it repeats its question when it is shown again.
       if (!document.hidden || every === 0) {
@@ -35,6 +37,8 @@ export function useAnswer<T>(to: string | undefined, every = 0, load?: (signal: 
         } catch (error) {
           if (stop.signal.aborted) return;
           setGot({ ...(latest.current.to === to ? latest.current : {}), to, error: error as Error });
+          // Each further refusal would be an entry of the audit log.
+          isRefused = error instanceof CallError && error.status === 403;
         }
       }
       if (every > 0 && mine === asked && !stop.signal.aborted) timer = setTimeout(ask, every);

@@ -6,7 +6,7 @@ import { explain } from "../parts/Notice";
 import { link } from "../route";
 import { duration, t } from "../texts";
 import { useAnswer } from "../useAnswer";
-import { Status } from "./Status";
+import { isPaused, Status } from "./Status";
 import type { Counters, DataRule, DeadLetterQueues, Resource } from "./types";
 
 /** A healthy action also has messages in flight for a moment. */
@@ -19,14 +19,15 @@ function ActionBacklog({ id }: { id: string }) {
   const stalled = action ? action.status !== "connected" || Boolean(action.status_reason) : error !== undefined;
   if (!stalled && lag < noticeableLagSeconds) return null;
   const waiting = queuing + inflight;
+  const paused = action !== undefined && isPaused(action);
   return (
-    <div class="notice bad backlog" role="status">
+    <div class={`notice backlog ${paused ? "" : "bad"}`} role="status">
       <p>
-        <b>{waiting > 0 ? t("data_rule.backlog", { n: waiting, id }) : t("data_rule.stalled", { id })}</b>{" "}
+        <b>{waiting > 0 ? t("data_rule.backlog", { n: waiting, id }) : t(paused ? "data_rule.paused" : "data_rule.stalled", { id })}</b>{" "}
         {lag >= noticeableLagSeconds && t("data_rule.oldest", { time: duration(lag) })}
       </p>
       {stalled && <p>{action ? <Status of={action} /> : error && explain(error)}</p>}
-      {stalled && inflight > 0 && (
+      {stalled && !paused && inflight > 0 && (
         <Act label="data_rule.skip" quiet text={t("data_rule.skip_help")} done={again}
           act={() => call("POST", path`actions/${id}/skip`, {})} />
       )}

@@ -7,8 +7,11 @@ import { count, duration, known, t } from "../texts";
 import { useAnswer } from "../useAnswer";
 import type { Counters, DataRule, Health } from "./types";
 
+/** Also if its connector is paused, which only the broker's reason tells. */
+export const isPaused = (x: Health): boolean => x.enable === false || x.status_reason === "it is disabled";
+
 export function Status({ of: x }: { of: Health }) {
-  if (x.enable === false) return <Badge tone="calm">{t("health.paused")}</Badge>;
+  if (isPaused(x)) return <Badge tone="calm">{t("health.paused")}</Badge>;
   const good = x.status === "connected";
   const reasons = x.status === "inconsistent" && x.node_status
     ? x.node_status.filter((on) => on.status !== "connected").map((on) => `${on.node}: ${serverText(on.status_reason) || (known(`health.${on.status}`) ?? on.status)}`)
@@ -24,8 +27,9 @@ export function Status({ of: x }: { of: Health }) {
 export function RuleState({ of: x }: { of: DataRule }) {
   if (!x.enable) return <State of="disabled" tone="calm" />;
   if (x.stopped) return <State of="stopped" tone="bad" />;
-  const held = x.action_details.some((action) => action.status !== "connected");
-  return held ? <Badge tone="warn">{t("data_rule.held")}</Badge> : <State of="running" tone="good" />;
+  const held = x.action_details.filter((action) => action.status !== "connected");
+  if (held.length === 0) return <State of="running" tone="good" />;
+  return <Badge tone="warn">{t(held.every(isPaused) ? "data_rule.held_paused" : "data_rule.held")}</Badge>;
 }
 
 const shown = {

@@ -6,12 +6,18 @@ import { call, path, withQuery } from "../api";
 import { Choice, Dialog, FieldInput, read, STAY_OPEN, type Entered, type Field } from "../parts/Dialog";
 import { Failure } from "../parts/Notice";
 import { useTenantField } from "../parts/tenantField";
-import { isUser } from "../session";
+import { isUser, session } from "../session";
 import { t } from "../texts";
 import { useAnswer } from "../useAnswer";
 import { DialogButton } from "./parts";
 import { Difference, Roster } from "./Review";
 import type { ApprovalRule, Job } from "./types";
+
+/** Whether the broker would refuse the user's approval, which has to be a second person's. */
+export function hasHandIn({ approval, status }: Job): boolean {
+  const first = status === "awaiting_approval" ? approval?.first_approved_by : undefined;
+  return isUser() && [...approval?.requested_by ?? [], ...approval?.proposal?.by ?? [], first].includes(`user ${session.get()?.name}`);
+}
 
 /** What the job waits for, or undefined if it does not wait for an approval. */
 export function approvalText({ approval, status, ended_at }: Job): string | undefined {
@@ -28,7 +34,7 @@ export function approvalText({ approval, status, ended_at }: Job): string | unde
 export function ApproveButton({ of: job, done, children }: {
   of: Job; done: () => void; children: ComponentChildren;
 }) {
-  if (!isUser() || !job.approval) return null;
+  if (!isUser() || !job.approval || hasHandIn(job)) return null;
   const { code, devices = 0 } = job.approval;
   const isChangeOnly = job.status !== "awaiting_approval";
   const at = withQuery(path`jobs/${job.id}/approve`, { namespace: job.namespace });

@@ -70,10 +70,15 @@ function OnePage<Row>({ of, id, columns, label, none, every, cursors, turnTo }: 
   );
 }
 
+/** The position is a part of the browser's history, so that Back returns to the same page. */
 export function CursorList<Row>(props: Props<Row>) {
-  const [position, move] = useState<{ of: string; cursors: string[] }>();
-  const cursors = position?.of === props.of ? position.cursors : [];
+  const [, draw] = useState({});
+  const positions = history.state as Record<string, string[]> | null;
+  const cursors = positions?.[props.of] ?? [];
+  const turnTo = (next: string[]) => {
+    history.replaceState({ ...positions, [props.of]: next }, "");
+    draw({});
+  };
   // The key removes the old rows at once, because a search can take long.
-  return <OnePage key={`${cursors.length} ${props.of}`} {...props} cursors={cursors}
-    turnTo={(next) => move({ of: props.of, cursors: next })} />;
+  return <OnePage key={`${cursors.length} ${props.of}`} {...props} cursors={cursors} turnTo={turnTo} />;
 }

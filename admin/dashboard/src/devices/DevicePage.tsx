@@ -5,6 +5,7 @@ import { Act } from "../parts/Dialog";
 import { Empty, Failure } from "../parts/Notice";
 import { Facts, pairLines } from "../parts/Table";
 import { reasonText } from "../reasons";
+import { mayPublish } from "../rights";
 import { go, link, refine, route } from "../route";
 import { seesPayloads } from "../session";
 import { DeviceReadings } from "../streams/Readings";
@@ -81,7 +82,7 @@ export function DevicePage() {
             {tab === "" && (seesPayloads() ? <Shadow device={name} /> : <Empty>{t("shadow.hidden")}</Empty>)}
             {tab === "timeline" && <Timeline device={name} />}
             {tab === "readings" && <DeviceReadings device={name} tenant={device.namespace ?? ""} />}
-            {tab === "commands" && <><p><SendCommand device={name} /></p><Receipts device={name} /></>}
+            {tab === "commands" && <>{mayPublish() && <p><SendCommand device={name} /></p>}<Receipts device={name} /></>}
             {tab === "jobs" && <Executions of={path`devices/${name}/jobs`} by="job" />}
             {tab === "credentials" && <Credentials of={device} done={again} />}
           </div>

@@ -27,7 +27,7 @@ const columns: Column<Device>[] = [
   { title: "client.state", cell: (x) => <Presence of={x} /> },
   { title: "client.since", kind: "number", cell: (x) => timeText(x.status === "online" ? x.connected_at : x.disconnected_at) },
   { title: "device.kind", cell: (x) => <span class="cut" title={x.kind}>{x.kind}</span> },
-  { title: "device.group", cell: (x) => x.group && <span class="cut" title={x.group}>{x.group}</span> },
+  { title: "device.group", cell: (x) => x.group && <span class="cut path" title={x.group}><bdi>{x.group}</bdi></span> },
 ];
 const expiryColumn: Column<Device> =
   { title: "device_certificate.expires", cell: (x) => x.certificate && <Expiry at={x.certificate.expires_at} /> };

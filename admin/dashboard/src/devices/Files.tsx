@@ -34,7 +34,7 @@ function UploadDialog({ done, close }: { done: () => void; close: () => void }) 
   };
   return (
     <Dialog title={t("file.upload")} button={t("file.upload")} close={close} act={start} fields={[
-      { name: "name", label: "key.name", value: file?.name.replace(/[^\w.-]+/g, "-").replace(/^\.+/, ""), help: "file.name_help" },
+      { name: "name", label: "key.name", value: file?.name.replace(/(?:[^\w.\u0080-\u{10ffff}-]|[\p{C}\p{Z}])+/gu, "-").replace(/^\.+/, ""), help: "file.name_help" },
       { name: "sha256", label: <>SHA-256</>, optional: true, help: "file.sha256_help" },
       { name: "replace", label: "file.replace", kind: "check" },
       ...tenantField,

@@ -76,7 +76,7 @@ function Report({ id, ended }: { id: string; ended: () => void }) {
     poll(false);
     ended();
   }, [x?.state]);
-  const errors = x?.errors ?? [];
+  const errors = x?.errors?.map((row) => ({ ...row, message: serverText(row.message) })) ?? [];
   return (
     <section class="report">
       {error && <Failure error={error} again={again} />}
@@ -104,7 +104,7 @@ function Report({ id, ended }: { id: string; ended: () => void }) {
           {errors.length > 0 && <Table id={(row) => `${row.line}`} label="import.failed" rows={errors.slice(0, ERRORS_SHOWN)} columns={[
             { title: "import.line", cell: (row) => row.line },
             { title: "key.name", cell: (row) => <span class="name">{row.name}</span> },
-            { title: "alarm.message", kind: "wide", cell: (row) => <span class="payload">{serverText(row.message)}</span> },
+            { title: "alarm.message", kind: "wide", cell: (row) => <span class="payload">{row.message}</span> },
           ]} />}
           {errors.length > 0 && (
             <p class="count">

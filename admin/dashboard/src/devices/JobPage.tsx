@@ -9,7 +9,7 @@ import { go, link, refine, route } from "../route";
 import { ownTenant } from "../session";
 import { count, durationText, t } from "../texts";
 import { useAnswer } from "../useAnswer";
-import { approvalText, ApproveButton } from "./Approval";
+import { approvalText, ApproveButton, hasHandIn } from "./Approval";
 import { Executions, failedIn, failures, JobState, ProgressBar } from "./Executions";
 import { RolloutDialog } from "./JobDialog";
 import { TargetDevices, useStageSizes } from "./JobPreview";
@@ -142,7 +142,9 @@ export function JobPage() {
         <>
           {job.status === "aborted" && <p class="notice bad" role="status">{failedIn(job.counts) > 0 ? t("job.aborted") : t("state.aborted")} {job.reason && `(${serverText(job.reason)})`}</p>}
           {job.status !== "aborted" && (approvalText(job) ?? job.reason) && (
-            <p class="notice" role="status">{approvalText(job) ?? serverText(job.reason)}</p>
+            <p class="notice" role="status">
+              {approvalText(job) ?? serverText(job.reason)} {job.approval?.code && hasHandIn(job) && t("approval.not_yours")}
+            </p>
           )}
           {job.paused && <p class="notice" role="status">{t(job.status === "paused" ? "job.paused" : "job.paused_waiting")}</p>}
           {job.counts_incomplete && <p class="notice" role="status">{t("job.counts_incomplete")}</p>}

@@ -10,7 +10,7 @@ const kinds = ["clientid", "username", "peerhost", "peerhost_net", "clientid_re"
 export const banFields: Field[] = [
   { name: "as", label: "ban.kind", options: [] },
   { name: "who", label: "ban.who" },
-  { name: "hours", label: "ban.hours", kind: "number", optional: true, help: "ban.hours_help" },
+  { name: "hours", label: "ban.hours", kind: "number", range: [1, 876_000], optional: true, help: "ban.hours_help" },
   { name: "reason", label: "ban.reason", optional: true, help: "ban.reason_help" },
 ];
 

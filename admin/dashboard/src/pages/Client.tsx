@@ -22,9 +22,13 @@ const at = (value?: string | null) => {
 };
 const versions: Record<number, string> = { 3: "MQTT 3.1", 4: "MQTT 3.1.1", 5: "MQTT 5.0" };
 
+/** The back ends keep their IDs, which the page of authenticators lists. */
+const authenticatorText = (name: string) => known(`authenticator.${name}`) ?? name;
+
 /** The client ID of a registered device is its name, so the answer links to its page. */
 function acceptedBy({ clientid, authenticator, authentication_reason: why }: Client) {
-  if (authenticator !== "device_registry") return authenticator ? `${authenticator} (${why})` : why;
+  if (authenticator !== "device_registry")
+    return authenticator ? `${authenticatorText(authenticator)} (${serverText(why)})` : serverText(why);
   const credential = known(`credential.type.${why === "signature" ? "signed" : why}`) ?? why ?? "";
   return <a href={link("device", clientid)}>{t("client.registered", { credential })}</a>;
 }
@@ -129,7 +133,8 @@ function Refusals({ id }: { id: string }) {
     <>
       {value?.data.map((x) => (
         <p class="notice" role="status" key={x.node}>
-          {t("client.refused", { at: at(x.refused_at) ?? "", by: x.authenticator ?? x.node, why: serverText(x.reason) })}
+          {t("client.refused", { at: at(x.refused_at) ?? "",
+            by: x.authenticator ? authenticatorText(x.authenticator) : t("client.by_node", { node: x.node }), why: serverText(x.reason) })}
           {" "}({[x.username, x.peername].filter(Boolean).join(" · ")})
         </p>
       ))}

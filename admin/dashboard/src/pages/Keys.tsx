@@ -6,7 +6,7 @@ import { Act, type Entered, type Field } from "../parts/Dialog";
 import { List } from "../parts/List";
 import { Badge, say, State } from "../parts/Notice";
 import { useTenantField } from "../parts/tenantField";
-import { ownTenant, splitRole } from "../session";
+import { ownTenant, session, splitRole } from "../session";
 import { clock, known, moment, t } from "../texts";
 import type { Key, NewKey, Person } from "../types";
 
@@ -59,7 +59,7 @@ function Programs({ tenantField }: { tenantField: Field[] }) {
         actions={<Act label="key.add" done={again} fields={[
           { name: "name", label: "key.name" },
           roles("viewer", "publisher", ...(ownTenant() ? [] : ["consumer", "auditor"]), "administrator"), ...tenantField,
-          { name: "days", label: "key.days", kind: "number", optional: true, help: "key.days_help" },
+          { name: "days", label: "key.days", kind: "number", range: [1, 36_500], optional: true, help: "key.days_help" },
           { name: "scopes", label: "key.scopes", optional: true, help: "key.scopes_help", placeholder: "publish, monitoring" },
           payloadsField,
           { name: "topics", label: "key.topics", kind: "area", optional: true, help: "key.bound_help", placeholder: "branch/17/#" },
@@ -82,7 +82,7 @@ function Programs({ tenantField }: { tenantField: Field[] }) {
             return at === undefined ? t("key.never") : clock(at);
           } },
           { title: "key.description", minor: true, cell: (x) => x.desc ?? "" },
-          { title: "", kind: "act", cell: (x) => (
+          { title: "", kind: "act", cell: (x) => (x.file ? <small class="zero">{t("resource.of_file")}</small> :
             <>
               <Act label={x.enable ? "act.disable" : "act.enable"} quiet title={t("key.change_ask", { name: x.name })}
                 act={() => call("PUT", path`api_key/${x.name}`, { enable: !x.enable })} done={again} />
@@ -137,8 +137,8 @@ function People({ tenantField }: { tenantField: Field[] }) {
               act={({ code }) => call("POST", path`users/${x.username}/confirm`, { code: `${code}`.trim() })} />}
             <Act label="people.unlock" quiet title={t("people.unlock_ask", { name: x.username })}
               act={() => call("POST", path`users/${x.username}/unlock`)} />
-            <Act label="act.delete" quiet danger title={t("people.delete_ask", { name: x.username })}
-              impact="one" act={() => call("DELETE", path`users/${x.username}`)} done={again} />
+            {x.username !== session.get()?.name && <Act label="act.delete" quiet danger title={t("people.delete_ask", { name: x.username })}
+              impact="one" act={() => call("DELETE", path`users/${x.username}`)} done={again} />}
           </>
         ) },
       ]} />

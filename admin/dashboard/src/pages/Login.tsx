@@ -36,8 +36,8 @@ async function logIn({ username, password, backend }: Credentials, code?: string
     if (!(problem instanceof CallError) || problem.code !== "API_KEY_NOT_ALLOW") throw problem;
     const raw = new TextEncoder().encode(`${username}:${password}`);
     const proof = `Basic ${btoa(String.fromCharCode(...raw))}`;
-    const { name, role, payloads } = await call<Reply<"GET /whoami">>("GET", "whoami", undefined, undefined, proof);
-    return { proof, name, ...splitRole(role), payloads };
+    const { name, role, payloads, scopes } = await call<Reply<"GET /whoami">>("GET", "whoami", undefined, undefined, proof);
+    return { proof, name, ...splitRole(role), payloads, scopes };
   }
 }
 

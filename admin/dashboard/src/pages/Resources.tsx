@@ -3,7 +3,7 @@
 import { useState } from "preact/hooks";
 import { call, path } from "../api";
 import { ResourceDialog } from "../data/ResourceDialog";
-import { Counted, Status } from "../data/Status";
+import { Counted, isPaused, Status } from "../data/Status";
 import { idOf, type Kind, type Resource } from "../data/types";
 import { serverText } from "../messages";
 import { Act } from "../parts/Dialog";
@@ -17,7 +17,7 @@ function Buttons({ kind, of: x, edit, done }: { kind: Kind; of: Resource; edit: 
   const at = path`${kind}/${id}`;
   return (
     <>
-      {x.enable && x.status !== "connected" && (
+      {!isPaused(x) && x.status !== "connected" && (
         <Act label="act.again" quiet title={id} text={t("resource.again_help")} done={done}
           act={() => call("POST", path`connectors/${`${x.type}:${x.connector ?? x.name}`}/start`)} />
       )}

@@ -93,7 +93,7 @@ export function Tenants() {
       </div>
       {problem && <Failure error={problem} again={names.again} />}
       {!rows && !problem && <Empty>{t("wait")}</Empty>}
-      {rows?.length === 0 && <Empty>{t("tenants.none")}</Empty>}
+      {rows?.length === 0 && <Empty>{t(query.after ? "page.end" : "tenants.none")}</Empty>}
       {rows && rows.length > 0 && <Table<Tenant> id={(x) => x.namespace} label="tenants.title" rows={rows} columns={[
         { title: "tenant.name", kind: "wide", cell: (x) => <span class="name">{x.namespace}</span> },
         { title: "tenant.sessions", kind: "number", cell: (x) => <Sessions of={x} /> },

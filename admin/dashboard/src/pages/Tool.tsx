@@ -7,7 +7,7 @@ import { useLines } from "../parts/Lines";
 import { Empty, Failure } from "../parts/Notice";
 import { Payload } from "../parts/Payload";
 import type { Reply } from "../replies";
-import { mayChange, seesPayloads, session } from "../session";
+import { mayPublish, maySubscribe } from "../rights";
 import { clock, moment, t, type TextKey } from "../texts";
 
 const levels: [string, string][] = [["0", "0"], ["1", "1"], ["2", "2"]];
@@ -102,6 +102,5 @@ function Subscribe() {
 }
 
 export function Tool() {
-  const publisher = mayChange() || session.get()?.role === "publisher";
-  return <div class="halves">{publisher && <Publish />}{seesPayloads() ? <Subscribe /> : !publisher && <Empty>{t("error.payloads")}</Empty>}</div>;
+  return <div class="halves">{mayPublish() && <Publish />}{maySubscribe() && <Subscribe />}</div>;
 }

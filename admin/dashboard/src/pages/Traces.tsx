@@ -19,7 +19,7 @@ const fields = (): Field[] => [
   { name: "name", label: "key.name", placeholder: "atm-7" },
   { name: "type", label: "resource.type", options: ["clientid", "topic", "ip_address", "ruleid"].map((x) => [x, typeName(x)]) },
   { name: "follows", label: "trace.follows" },
-  { name: "minutes", label: "trace.minutes", kind: "number", value: "10" },
+  { name: "minutes", label: "trace.minutes", kind: "number", range: [1, 525_600], value: "10" },
 ];
 
 const start = ({ name, type, follows, minutes }: Entered) => call("POST", "trace",

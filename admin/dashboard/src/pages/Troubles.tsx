@@ -24,7 +24,7 @@ export function denialText({ action, topic = "", source, rule }: Pick<Reason, "a
 /** The server says it in English, and with more detail; the dictionaries say it for others. */
 function words(of: Reason, connected: boolean): [text: string, advice: string] {
   if (of.kind === "denied") return [denialText(of), t("trouble.denied.advice")];
-  if (language.get() === "en" && of.text && of.kind !== "login") return [sentence(of.text), sentence(of.advice)];
+  if (language.get() === "en" && of.text && of.kind !== "login") return [sentence(of.text), sentence(serverText(of.advice))];
   return [known(`trouble.${of.kind}.text`, { n: of.value, why: serverText(of.text) }) ?? of.text,
     known(`trouble.${of.kind}.advice_${of.cause ?? (connected ? "" : "away")}`) ?? known(`trouble.${of.kind}.advice`) ?? of.advice];
 }

@@ -38,6 +38,9 @@ function tick(seconds: number, step: number): string {
   return step < 60 ? time : time.slice(0, 5);
 }
 
+/** The pixels that the longest label needs. uPlot asks once before it has labels. */
+const axisWidth = (labels: string[] | null) => Math.max(48, ...(labels ?? []).map((x) => 16 + 7 * x.length));
+
 /** The pixels that the label of a mark needs. Marks that are closer share one label. */
 const markWidth = 36;
 
@@ -72,15 +75,19 @@ function options(box: HTMLElement, shown: { current: ChartOf }): uPlot.Options {
     scales: {
       // A broker that has just begun has little to show, so the axis grows up to the span.
       x: {
-        range: (_, min, max) =>
-          [max - Math.min(shown.current.span ?? Infinity, Math.max(max - min, 300)), max],
+        // uPlot's own limits lie 1,000 days apart if there is one value.
+        range: () => {
+          const { at, span = Infinity } = shown.current;
+          const first = at[0] ?? 0, last = at[at.length - 1] ?? 0;
+          return [last - Math.min(span, Math.max(last - first, 300)), last];
+        },
       },
       y: readings ? {} : { range: (_, __, max) => [0, max > 0 ? max * 1.1 : 1] },
     },
     axes: [
       { ...axis, size: 26, space: 70,
         values: (_, all, __, ___, step) => all.map((x) => tick(x, step)) },
-      { ...axis, size: readings ? 64 : 48, values: (_, all) => all.map(figure) }],
+      { ...axis, size: (_, labels) => axisWidth(labels), values: (_, all) => all.map(figure) }],
     series: [
       { label: t("chart.time"), value: (plot, x) => clock((x ?? latest(plot, 0) ?? 0) * 1000) },
       ...lines.map((x, i) => ({

@@ -115,6 +115,10 @@ export function List<Row>({ of, id, columns, label, none, filters = [], every = 
   const meta = Array.isArray(value) ? undefined : value?.meta;
   const narrowed = filters.some(({ name }) => query[name]);
   const turnTo = (to: number) => refine({ ...query, page: to === 1 ? "" : `${to}` });
+  // The last rows of a page were deleted.
+  useEffect(() => {
+    if (rows?.length === 0 && page > 1 && !meta?.hasnext) turnTo(Math.max(1, Math.min(page - 1, Math.ceil((meta?.count ?? Infinity) / limit))));
+  }, [value]);
   return (
     <>
       {(filters.length > 0 || actions) && <Filters of={filters}>{actions}</Filters>}
@@ -122,7 +126,7 @@ export function List<Row>({ of, id, columns, label, none, filters = [], every = 
       <Silent nodes={meta?.missing} />
       {meta?.partial && <p class="notice" role="status">{t("page.partial")}</p>}
       {rows && rows.length > 0 && <Table id={id} columns={columns} rows={rows} label={label} />}
-      {rows && rows.length === 0 && <Empty>{t(narrowed ? "filter.none" : none)}</Empty>}
+      {rows && rows.length === 0 && <Empty>{t(page > 1 ? "page.end" : narrowed ? "filter.none" : none)}</Empty>}
       {!rows && !error && <Empty>{t("wait")}</Empty>}
       {meta && (page > 1 || meta.hasnext) && (
         <nav class="pages" aria-label={t("page.label")}>

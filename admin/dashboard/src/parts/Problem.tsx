@@ -25,7 +25,7 @@ function Details({ of }: { of: Pick<Alarm, "message" | "node">[] }) {
 
 /** For the pages of the cluster, to which the other pages link. */
 export function AlarmMessage({ of }: { of: Pick<Alarm, "name" | "message"> }) {
-  return language.get() === "en" ? <>{of.message}</> : <>{headline(of)}<Details of={[of]} /></>;
+  return language.get() === "en" ? <>{serverText(of.message)}</> : <>{headline(of)}<Details of={[of]} /></>;
 }
 
 export function ProblemText({ of }: { of: Problem }) {

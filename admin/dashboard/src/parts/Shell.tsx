@@ -2,8 +2,9 @@
 
 import type { ComponentChildren } from "preact";
 import { useEffect, useLayoutEffect, useState } from "preact/hooks";
+import { mayOpen, pageAt } from "../rights";
 import { go, link, route } from "../route";
-import { end, isAuditor, mayOpen, ownTenant, pageAt, session } from "../session";
+import { end, ownTenant, session } from "../session";
 import { choose, language, theme, type Theme } from "../settings";
 import { clock, known, short, t, type TextKey } from "../texts";
 import type { Current } from "../types";
@@ -204,7 +205,7 @@ export function Shell({ children }: { children: ComponentChildren }) {
         <button type="button" class="menu" aria-expanded={open} aria-controls="menu" aria-label={t("menu.label")}
           onClick={() => show(!open)}>☰</button>
         <a class="brand" href={link("")}>Troupe</a>
-        {tenant ? <Badge tone="calm">{tenant}</Badge> : !isAuditor() && <Figures />}
+        {tenant ? <Badge tone="calm">{tenant}</Badge> : mayOpen("overview") && <Figures />}
         {mayOpen("search") && <Find />}
       </header>
       <nav id="menu" class={open ? "open" : ""} aria-label={t("menu.label")}>

@@ -19,6 +19,7 @@ import { chartsOf } from "./series";
 
 const PERIODS_S = [60, 900, 3_600, 21_600, 86_400, 604_800];
 const PAGE_SIZE = 50;
+const CHARTS_AT_ONCE = 12;
 const TOPIC_FILTER: Filter = { name: "topic", label: "message.topic" };
 
 function save({ stream, messages, isCut }: Replay): void {
@@ -29,6 +30,7 @@ function save({ stream, messages, isCut }: Replay): void {
 function Loaded({ replay }: { replay: Replay }) {
   const { messages, isCut, hasGap } = replay;
   const charts = useMemo(() => chartsOf(messages), [messages, language.use()]);
+  const [chartsShown, showCharts] = useState(CHARTS_AT_ONCE);
   const [chosen, turnTo] = useState(0);
   const pages = Math.ceil(messages.length / PAGE_SIZE);
   const page = Math.max(0, Math.min(chosen, pages - 1));
@@ -39,7 +41,12 @@ function Loaded({ replay }: { replay: Replay }) {
       {isCut && <p class="notice" role="status">{t("readings.cut", { n: messages.length })}</p>}
       {messages.length === 0 ? <Empty>{t("readings.none")}</Empty> : (
         <>
-          <div class="charts readings">{charts.map((chart) => <Chart key={chart.title} {...chart} />)}</div>
+          <div class="charts readings">{charts.slice(0, chartsShown).map((chart) => <Chart key={chart.title} {...chart} />)}</div>
+          {charts.length > chartsShown && (
+            <p><button type="button" onClick={() => showCharts(chartsShown + CHARTS_AT_ONCE)}>
+              {t("readings.more_charts", { n: charts.length - chartsShown })}
+            </button></p>
+          )}
           <Table<StreamMessage> id={(x) => `${x.ts} ${x.topic}`} label="readings.title"
             rows={messages.slice(Math.max(0, end - PAGE_SIZE), end).reverse()} columns={[
               { title: "message.at", cell: (x) => clock(x.ts / 1_000) },

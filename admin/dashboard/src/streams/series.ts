@@ -4,7 +4,6 @@ import type { ChartOf } from "../parts/Chart";
 import { t } from "../texts";
 import type { StreamMessage } from "./messages";
 
-const CHARTS_MAX = 6;
 const LINES_MAX = 6;
 const DEPTH_MAX = 4;
 /** These fields mostly hold the device's own clock. */
@@ -29,21 +28,24 @@ function numbersOf(message: StreamMessage): [field: string, value: number][] {
   return found.filter(([field]) => !TIME_FIELD.test(field));
 }
 
-/** One chart for each field, with a line for each topic. The messages ascend in time. */
+/** Charts for each field, with a line for each topic. The messages ascend in time. */
 export function chartsOf(messages: StreamMessage[]): ChartOf[] {
   const charts = new Map<string, ChartOf>();
+  const topicsOfField = new Map<string, Map<string, number>>();
   for (const message of messages)
     for (const [field, value] of numbersOf(message)) {
-      if (!charts.has(field) && charts.size < CHARTS_MAX)
-        charts.set(field, { title: field || t("readings.value"), at: [], lines: [], readings: true });
-      const chart = charts.get(field);
-      if (!chart) continue;
-      if (!chart.lines.some((x) => x.label === message.topic)) {
-        if (chart.lines.length === LINES_MAX) continue;
-        chart.lines.push({ label: message.topic, values: chart.at.map(() => null) });
-      }
+      const { topic } = message;
+      const topics = topicsOfField.get(field) ?? new Map<string, number>();
+      const number = topics.get(topic) ?? topics.size;
+      topicsOfField.set(field, topics.set(topic, number));
+      // Further topics continue in another chart.
+      const part = Math.floor(number / LINES_MAX) + 1;
+      const title = (field || t("readings.value")) + (part > 1 ? ` (${part})` : "");
+      const chart = charts.get(`${part} ${field}`) ?? { title, at: [], lines: [], readings: true };
+      charts.set(`${part} ${field}`, chart);
+      chart.lines[number % LINES_MAX] ??= { label: topic, values: chart.at.map(() => null) };
       chart.at.push(message.ts / 1e6);
-      for (const line of chart.lines) line.values.push(line.label === message.topic ? value : null);
+      for (const line of chart.lines) line.values.push(line.label === topic ? value : null);
     }
   return [...charts.values()];
 }
