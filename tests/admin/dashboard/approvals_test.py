@@ -70,8 +70,9 @@ class SecondPersonAndBranch(DevicePages):
         self.read("main", self.texts["approval.change_waits"])
         self.expect_facts({"job.window": night, "job.failed_percent": "5",
                            "approval.earlier_by": "user bob"})
-        self.click("approval.approve")
-        self.expect_refusal("user amy has asked for its change")
+        self.read("main", self.texts["approval.not_yours"])
+        self.assertNotIn(self.texts["approval.approve"], self.browser.run(
+            "[...document.querySelectorAll('main button')].map(x => x.innerText)"))
 
         self.become("bob")
         for name, group in (("box-2", "west"), ("vault", "east/rest")):

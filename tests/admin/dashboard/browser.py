@@ -62,6 +62,8 @@ class Browser:
         self.complaints: list[str] = []
         #: Bytes that came over the network, by address.
         self.received: dict[str, int] = {}
+        #: How often a page has made the browser ask before it is left. The answer is yes.
+        self.questions = 0
         self._addresses: dict[str, str] = {}
         tabs = self.send("Target.getTargets")["targetInfos"]
         page = next(x["targetId"] for x in tabs if x["type"] == "page")
@@ -99,13 +101,17 @@ class Browser:
         self.send("Emulation.setEmulatedMedia", features=[
             {"name": "prefers-color-scheme", "value": colours}])
 
-    def send(self, method: str, **parameters: Any) -> Message:
+    def _post(self, method: str, **parameters: Any) -> int:
         number = next(self._numbers)
         message: Message = {"id": number, "method": method,
                             "params": parameters}
         if self.tab:
             message["sessionId"] = self.tab
         os.write(self._out, json.dumps(message).encode() + b"\0")
+        return number
+
+    def send(self, method: str, **parameters: Any) -> Message:
+        number = self._post(method, **parameters)
         until = time.monotonic() + PATIENCE
         while True:
             answer = self._receive(until - time.monotonic())
@@ -131,6 +137,9 @@ class Browser:
     def _note(self, event: str, of: Message) -> None:
         if event == "Page.lifecycleEvent" and of["name"] == "load":
             self._loaded.add(of["loaderId"])
+        elif event == "Page.javascriptDialogOpening" and of["type"] == "beforeunload":
+            self.questions += 1
+            self._post("Page.handleJavaScriptDialog", accept=True)
         elif event == "Runtime.consoleAPICalled" and of["type"] in (
                 "error", "warning", "assert"):
             words = [str(x.get("value", x.get("description")))
@@ -199,6 +208,15 @@ class Browser:
     def click_element(self, expression: str) -> None:
         """Waits for an element and clicks it in one step, as a poll may redraw the page."""
         self.wait_for(f"(x => (x?.click(), !!x))({expression})")
+
+    def press_mouse(self, selector: str, count: int = 1) -> None:
+        """@param count  2 for the second half of a double click"""
+        x, y = self.wait_for(
+            "(x => x && (x.scrollIntoView({block: 'center'}), (box => [box.x + 5, box.y + 5])"
+            f"(x.getBoundingClientRect())))(document.querySelector({json.dumps(selector)}))")
+        for half in ("mousePressed", "mouseReleased"):
+            self.send("Input.dispatchMouseEvent", type=half, x=x, y=y, button="left",
+                      clickCount=count)
 
     def focus(self, selector: str) -> None:
         """Waits until an element takes the focus. A field's text is selected."""

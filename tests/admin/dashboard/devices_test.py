@@ -125,7 +125,7 @@ class DailyWork(DeviceManagement):
         self.assertIn("atm-2", row)
         self.click("job.add")
         self.read("dialog", self.texts["job.keeps_filters"])
-        self.count_target(1, id="restart")
+        self.count_target(1, id="restart", document="{}")
         # The form is taller than the window, and its error must come into sight.
         self.expect_refusal("restart")
         self.browser.wait_for(f"{self.element('dialog [role=alert]')}"

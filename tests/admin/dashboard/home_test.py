@@ -119,7 +119,7 @@ class HomePage(DevicePages):
         self.read("[role=alert]", '条件：没有字段 "floor"；文本请加单引号')
         self.see("jobs", "jobs.title")
         self.click("job.add")
-        self.send_form(id="a b", kind="atm")
+        self.send_form(id="a b", kind="atm", document="{}")
         self.click("act.start", "dialog button")
         self.read("dialog [role=alert]", "id 必须是由字母、数字和 : _ - 组成的")
         self.browser.press("Escape")

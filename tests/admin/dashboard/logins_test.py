@@ -197,7 +197,7 @@ class Tenants(LoginPages):
                    "users": ("users.title", "atm"), "devices": ("devices.title", ""),
                    "device-kinds": ("kinds.title", ""), "jobs": ("jobs.title", ""),
                    "files": ("files.title", ""), "streams": ("streams.title", ""),
-                   "groups": ("groups.title", "")}
+                   "groups": ("groups.title", ""), "delayed": ("delayed.title", "")}
         tool = {"tool": ("tool.title", "")}
         for role, language, pages in (
                 ("administrator", "zh", {**reading, **tool, "keys": ("keys.title", "north")}),

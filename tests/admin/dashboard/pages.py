@@ -6,6 +6,7 @@ from __future__ import annotations
 import json
 import os
 import pathlib
+import re
 import unittest
 from typing import Any
 
@@ -15,16 +16,26 @@ from tests.support.api import Api, administrator
 from tests.support.broker import Broker
 from tests.support.paths import ROOT
 
+
+class Text(str):
+    """A text of the dictionaries, whose `format` knows plurals such as `{n:row|rows}`."""
+
+    def format(self, *_: object, **values: object) -> str:
+        return re.sub(r"\{(\w+):([^|}]+)\|([^}]+)\}",
+                      lambda x: x[2 if str(values[x[1]]) == "1" else 3], self).format(**values)
+
+
 #: The pages as the build made them.
 FOLDER = pathlib.Path(os.environ.get("TROUPE_DASHBOARD_FOLDER", "build/dashboard"))
-TEXTS = {name: json.loads((ROOT / f"admin/dashboard/texts/{name}.json").read_text())
+TEXTS = {name: json.loads((ROOT / f"admin/dashboard/texts/{name}.json").read_text(),
+                          object_hook=lambda x: {key: Text(text) for key, text in x.items()})
          for name in ("en", "zh")}
 #: The Chinese text of each pattern of the broker's messages.
 MESSAGES = json.loads((ROOT / "admin/dashboard/texts/messages.zh.json").read_text())
 #: What Chromium says of every answer that is no success, however expected.
 REFUSED = "Failed to load resource: the server responded with a status of 4"
 UNAVAILABLE = "Failed to load resource: the server responded with a status of 503"
-WRONG = ("undefined", "NaN", "[object", "{n}", "{id}", "{node}", "Invalid Date")
+WRONG = ("undefined", "NaN", "[object", "{n}", "{n:", "{id}", "{node}", "Invalid Date")
 
 
 class Pages(unittest.TestCase):

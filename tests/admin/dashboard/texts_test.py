@@ -56,6 +56,13 @@ class Texts(unittest.TestCase):
             self.assertTrue(text.strip() and self.zh[key].strip(), key)
             self.assertEqual(text == self.zh[key], key in same, key)
 
+    def test_a_counted_noun_has_its_singular(self) -> None:
+        # These numbers are limits, or cannot be 1.
+        several = {"search.more", "alarms.more", "message.first", "readings.cut", "split.several",
+                   "import.errors_cut", "job.too_many"}
+        plural = re.compile(r"\{(n|total|nodes|shards|days)\} (dead |listed )?[a-z]{2,}s\b")
+        self.assertEqual(several, {key for key, text in self.en.items() if plural.search(text)})
+
     def test_every_text_is_used(self) -> None:
         source = "\n".join(x.read_text() for x in (ROOT / "src").rglob("*.ts*"))
         unused = [x for x in self.en if f'"{x}"' not in source and not x.startswith(BY_WORD)]
@@ -81,13 +88,21 @@ class Texts(unittest.TestCase):
 class Messages(unittest.TestCase):
     """The patterns by which the dashboard translates what the broker says."""
 
-    patterns = texts("messages.zh")
+    patterns, rewordings = texts("messages.zh"), texts("messages.en")
 
     def test_each_translation_uses_every_value_once(self) -> None:
-        for english, chinese in self.patterns.items():
-            numbers = re.findall(r"\{(\d?)\+?\}", chinese)
+        for english, replacement in [*self.patterns.items(), *self.rewordings.items()]:
+            if replacement == self.rewordings.get(english) == "":
+                continue  # The clause is left out.
+            numbers = re.findall(r"\{(\d?)\+?\}", replacement)
             used = sorted(int(x or n) for n, x in enumerate(numbers, 1))
             self.assertEqual(list(range(1, english.count("{}") + 1)), used, english)
+
+    def test_advice_for_the_api_is_reworded_in_both_languages(self) -> None:
+        self.assertLessEqual(set(self.rewordings), set(self.patterns))
+        for english, chinese in self.patterns.items():
+            for shown in (chinese, self.rewordings.get(english, english)):
+                self.assertNotRegex(shown, r"with (PUT|POST|DELETE)|GET /|\?\w+=|in the API")
 
     def test_the_broker_still_says_what_is_translated(self) -> None:
         folders = ("actors", "admin", "auth", "base", "cluster", "config", "devices", "net",
@@ -103,7 +118,11 @@ class Messages(unittest.TestCase):
                    "no execution makes progress, and", "must be a whole number from",
                    "an integer such as", "a number such as", "a duration such as",
                    "a size such as", "a rate such as", "a rate of bytes such as",
-                   "an address such as"}
+                   "an address such as", "there is no job",
+                   "must be a duration such as 500ms, 15s or 2m",
+                   "save the file as UTF-8, or name its encoding, as with ?encoding=gb18030"}
+        # These are the C library's.
+        pieces -= {"Address already in use", "No such file or directory"}
         self.assertEqual([], sorted(x for x in pieces if x not in literals))
 
 

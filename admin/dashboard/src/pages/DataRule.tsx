@@ -118,7 +118,6 @@ function Editor({ of: rule, save }: { of?: DataRule; save: (change: Change) => P
 
 /** A change that would give up waiting messages, until the person has decided. */
 interface Question {
-  text: string;
   answer: (discard: boolean) => void;
 }
 
@@ -131,7 +130,7 @@ export function DataRulePage() {
     const now = await call<DataRule>("PUT", at, change).catch(async (problem: Error) => {
       const waiting = problem instanceof CallError && problem.code === "MESSAGES_WAITING";
       if (!waiting) throw problem;
-      if (!await new Promise((answer) => ask({ text: serverText(problem.message), answer }))) throw new Error(t("data_rule.unchanged"));
+      if (!await new Promise((answer) => ask({ answer }))) throw new Error(t("data_rule.unchanged"));
       return call<DataRule>("PUT", `${at}?discard=true`, change);
     });
     replace(now);
@@ -163,7 +162,7 @@ export function DataRulePage() {
           button={t("data_rule.discard")} act={async () => question.answer(true)} close={() => {
           question.answer(false);
           ask(undefined);
-        }}><p>{question.text}</p></Dialog>
+        }}><p>{t("data_rule.discard_help")}</p></Dialog>
       )}
     </>
   );

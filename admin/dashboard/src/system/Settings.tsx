@@ -63,10 +63,14 @@ export function Settings() {
   const translate = useHelp();
   const [edits, setEdits] = useState<Record<string, Edit | undefined>>({});
   const setEdit = (key: string, edit?: Edit) => setEdits((all) => ({ ...all, [key]: edit }));
-  const load = () => call<Schema>("GET", source);
+  const load = async () => {
+    const present = await call<Schema>("GET", source);
+    replace(present);
+    return present;
+  };
   const done = async () => {
     changes.again();
-    await load().then(replace, again);
+    await load().catch(again);
   };
   const words = (query.key ?? "").toLowerCase().split(/\s+/).filter(Boolean);
   const subject = words.length > 0 ? undefined : subjectNames.find((x) => x === query.subject) ?? "mqtt";
