@@ -8,7 +8,8 @@ changes from round to round. What counts is the median of the rounds.
 A run writes its raw rounds to build/bench/benchmarks.json; bench_page_run.py writes the page.
 With --only or --quick, the results are only printed, unless --output names a
 folder for them. Without a section, a run measures `traffic`, the load of a fleet, and then
-`single`, one node beside Debian's Mosquitto. `durable` runs the rows about
+`single`, one node beside Debian's Mosquitto. `disks` runs a fleet's load on slow disks,
+`durable` the rows about
 what Troupe keeps on disk instead, `doors` those about TLS, WebSocket and access
 rules, `cluster` those about several nodes, `fleet` the largest cluster,
 `http` those about the HTTP API,
@@ -56,7 +57,7 @@ from bench_memory import measure_memory  # noqa: E402
 from bench_start import measure_start  # noqa: E402
 from bench_storm import measure_storm  # noqa: E402
 from bench_traffic import Target, Testbed, running_broker  # noqa: E402
-from bench_traffic_rows import traffic_rows  # noqa: E402
+from bench_traffic_rows import disk_rows, traffic_rows  # noqa: E402
 from bench_verdict import (FAILURES, NOT_COMPARED, Verdict, faults,  # noqa: E402
                            figures_with, lacks_baseline)
 from broker_metrics import MetricsHistory  # noqa: E402
@@ -75,7 +76,8 @@ BARE_S = 3
 BARE_SLOWER_MAX = 1.25
 BARE_TRIES = 3
 ROUNDS_MAX = 8  # of a suspect row, since only clean rounds of the baseline count
-ON_DISK = ("traffic", "durable", "cluster", "fleet", "http", "rules", "access", "devices")
+ON_TESTBED = ("traffic", "disks")
+ON_DISK = (*ON_TESTBED, "durable", "cluster", "fleet", "http", "rules", "access", "devices")
 
 
 # ---- runs -------------------------------------------------------------------
@@ -362,6 +364,7 @@ def make_parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(
         prog="./dev bench", description=__doc__.split("\n\n")[0],
         epilog="rows of traffic: " + " ".join(row.name for row in traffic_rows())
+        + "; disks: " + " ".join(row.name for row in disk_rows())
         + "; single: " + " ".join(row.name for row in rows())
         + "; durable: " + " ".join(row.name for row in durable_rows())
         + "; doors: " + " ".join(row.name for row in door_rows())
@@ -372,10 +375,11 @@ def make_parser() -> argparse.ArgumentParser:
         + "; access: " + " ".join(row.name for row in access_rows())
         + "; devices: " + " ".join(row.name for row in devices_rows()))
     parser.add_argument("what", nargs="?",
-                        choices=["traffic", "single", "durable", "doors", "cluster", "fleet",
-                                 "http", "rules", "access", "devices"],
+                        choices=["traffic", "single", "disks", "durable", "doors", "cluster",
+                                 "fleet", "http", "rules", "access", "devices"],
                         help="the load of a fleet and a single node in memory, which both run "
-                        "by default, or the rows about what is kept on disk, about TLS, "
+                        "by default, or the rows about slow disks, "
+                        "about what is kept on disk, about TLS, "
                         "WebSocket and access rules, about several nodes, "
                         "about the largest cluster, "
                         "about the HTTP API, about rules and sinks, about back ends, "
@@ -406,7 +410,7 @@ def make_parser() -> argparse.ArgumentParser:
     parser.add_argument("--storm-resumed", action="store_true",
                         help="of tls-storm: the clients resume their sessions")
     parser.add_argument("--rounds", type=int, help="5, with --quick 2, of "
-                        "traffic, cluster, rules and devices 1, of http, access and "
+                        "traffic, disks, cluster, rules and devices 1, of http, access and "
                         "cluster-scale 3")
     parser.add_argument("--without", action="append", default=[],
                         choices=[TROUPE, MOSQUITTO, RABBITMQ, OLD],
@@ -510,12 +514,12 @@ def run_section(args: argparse.Namespace, section: str | None, chosen: list[Row]
     seconds = args.seconds or (short if args.quick else usual_seconds)
     times = ["--warmup", f"{seconds / 4:g}", "--duration", f"{seconds:g}"]
     testbed = Testbed(programs, args.nodes, args.flood_seconds or (2 if args.quick else 60))
-    if section == "traffic":
+    if section in ON_TESTBED:
         programs["testbed"] = testbed
         programs[RABBITMQ] = find_rabbitmq(args, chosen)
     stored: Stored = {"machine": describe_machine(programs), "times": shlex.join(times), "rows": {}}
-    usual = {"traffic": 1, "cluster": 1, "fleet": 1, "http": 3, "rules": 1, "access": 3,
-             "devices": 1}.get(section or "", 5)
+    usual = {"traffic": 1, "disks": 1, "cluster": 1, "fleet": 1, "http": 3, "rules": 1,
+             "access": 3, "devices": 1}.get(section or "", 5)
     rounds = args.rounds or min(usual, 2 if args.quick else usual)
     stored["machine"]["rounds"] = str(rounds)
     stored["machine"]["seconds"] = f"{seconds:g}"
@@ -548,7 +552,7 @@ def run_section(args: argparse.Namespace, section: str | None, chosen: list[Row]
         if programs[OLD]:
             print("\n".join(comparison([row for row in chosen if row.baseline],
                                        stored["rows"], "Old", OLD)))
-        if section == "traffic" and programs[RABBITMQ]:
+        if section in ON_TESTBED and programs[RABBITMQ]:
             stored[RABBITMQ] = f"RabbitMQ {CURRENT.version}"
             print("\n".join(comparison([row for row in chosen if RABBITMQ in row.brokers],
                                        stored["rows"], stored[RABBITMQ], RABBITMQ)))

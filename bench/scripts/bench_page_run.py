@@ -57,7 +57,7 @@ def complete_section(args: argparse.Namespace, name: str | None, file: pathlib.P
     options = bench.options_with(**vars(args), rounds=1 if args.quick else section.rounds)
     options.seconds = options.flood_seconds = None if args.quick else section.seconds
     # The other sections would start Debian's RabbitMQ, whose figures are not published.
-    options.without = [OLD, *(args.without if name == "traffic" else [RABBITMQ])]
+    options.without = [OLD, *(args.without if name in bench.ON_TESTBED else [RABBITMQ])]
     new, _ = bench.run_section(options, name, chosen, other, running)
     stored = {**stored, **new, "rows": {**stored.get("rows", {}), **new["rows"]},
               "busy_cores": max(busy_cores, stored.get("busy_cores", 0))}

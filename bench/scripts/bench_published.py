@@ -17,7 +17,7 @@ from bench_http_rows import http_rows
 from bench_other import OTHER, rows_beside_other
 from bench_rows import Row, rows
 from bench_rules_rows import rules_rows
-from bench_traffic_rows import traffic_rows
+from bench_traffic_rows import disk_rows, traffic_rows
 
 
 @dataclasses.dataclass(frozen=True)
@@ -119,6 +119,15 @@ Troupe syncs each message to disk before its PUBACK. Latency runs from publish t
             Line("flood-pictures", 5, "Pictures, flood", DELIVERY_RATE),
             Line("flood-pictures", 3, "Pictures, flood", PEAK_MEMORY)),
         seconds=10),
+    "disks": Section(
+        "Slow disks",
+        """\
+`./dev bench disks` repeats loads of the fleet while each sync takes 4 ms or 1 ms longer, as on a
+SAN or a cloud disk. A preloaded library adds that time, to RabbitMQ too. A message waits for the
+rest of the sync that is under way, and then for its own.""",
+        "", disk_rows, tuple(
+            Line(row.name, 1, row.title[0].upper() + row.title[1:], "median latency, ms")
+            for row in disk_rows())),
     None: Section(
         "Single node, in memory",
         "`./dev bench single` uses transient sessions. Mosquitto runs without its queue limit\n"

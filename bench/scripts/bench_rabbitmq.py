@@ -67,7 +67,7 @@ class Member:
 
     def __init__(self, folder: pathlib.Path, number: int, nodes: list[str],
                  ports: list[int], epmd: int, cookie: str, managed: bool,
-                 prefix: pathlib.Path | None):
+                 prefix: pathlib.Path | None, preload: dict[str, str]):
         self.scripts = prefix / "lib/rabbitmq/sbin" if prefix else SCRIPTS
         self.name, self.mqtt_port = nodes[number], ports[1]
         self.http_port = ports[3]
@@ -101,7 +101,7 @@ class Member:
         self.out = self.folder / "out"
         with self.out.open("wb") as out:
             self.process = subprocess.Popen(
-                [self.scripts / "rabbitmq-server"], env=self.environment,
+                [self.scripts / "rabbitmq-server"], env={**self.environment, **preload},
                 stdin=subprocess.DEVNULL, stdout=out, stderr=out,
                 cwd=self.folder, start_new_session=True)
 
@@ -130,11 +130,13 @@ class Member:
 
 @contextlib.contextmanager
 def rabbitmq(folder: pathlib.Path, count: int = 3, managed: bool = False,
-             prefix: pathlib.Path | None = None) -> typing.Iterator[list[Member]]:
+             prefix: pathlib.Path | None = None,
+             preload: dict[str, str] | None = None) -> typing.Iterator[list[Member]]:
     """Nodes that have found each other.
 
     @param managed  with the management API.
     @param prefix   of an installation from conda-forge, in place of Debian's.
+    @param preload  more of the environment, for the nodes only.
     @throws RunFailed  with what they say.
     """
     ports = free_ports(1 + 4 * count)
@@ -149,7 +151,7 @@ def rabbitmq(folder: pathlib.Path, count: int = 3, managed: bool = False,
     try:
         for i in range(count):
             members.append(Member(folder, i, names, ports[1 + 4 * i:5 + 4 * i],
-                                  ports[0], cookie, managed, prefix))
+                                  ports[0], cookie, managed, prefix, preload or {}))
         await_cluster(members)
         yield members
     finally:

@@ -14,8 +14,8 @@ from bench_rows import MOSQUITTO, OLD, TROUPE, Figure, Row
 from bench_verdict import verdict
 
 # Beside the main one, which is None.
-SECTIONS = (OTHER, "traffic", "durable", "doors", "cluster", "fleet", "http", "rules", "access",
-            "devices")
+SECTIONS = (OTHER, "traffic", "disks", "durable", "doors", "cluster", "fleet", "http", "rules",
+            "access", "devices")
 
 Stored = dict[str, typing.Any]  # a section: its machine, its peers and the rounds of its rows
 

@@ -64,6 +64,7 @@ class Row:
     brokers: tuple[str, ...] = (TROUPE, MOSQUITTO)
     nodes: int = 0  # of Troupe, if --nodes does not decide
     round_trip_us: int = 0  # between those nodes
+    sync_delay_ms: int = 0  # that each sync of their disks takes longer
     once: bool = False  # one round says enough
     baseline: bool = True  # The last release runs it too.
     baseline_may_fail: bool = False  # That release lacks a setting, or cannot bear the load.

@@ -14,6 +14,7 @@ import threading
 import time
 import typing
 import uuid
+from unittest import mock
 
 from bench_brokers import RunFailed, broker, free_port
 from bench_nodes import Nodes, cpu_seconds, delay_line, prepared, resident
@@ -21,6 +22,7 @@ from bench_rabbitmq import check_replication, rabbitmq
 from bench_rows import OLD, RABBITMQ, RUNNING, TROUPE, Result, Row
 from bench_storm import DEADLINE_S, Generator
 from broker_metrics import read_metrics
+from tests.support.disk_faults import DiskFaults
 
 SOURCES = "127.0.0.2-127.0.0.9"
 # A flood is ended when the nodes have this share of the machine's memory.
@@ -165,11 +167,24 @@ class Deployment(contextlib.ExitStack):
         super().__init__()
         self.stored_devices: dict[str, str] = {}  # client prefixes, by load
         self.unbalanced: Nodes | None = None
+        self.preload: dict[str, str] = {}  # for the environment of the nodes
         try:
+            disks = self.prepare_disks() if row.sync_delay_ms else None
             self.target = self.start(programs, row, count)
+            if disks:
+                disks.delay_syncs(row.sync_delay_ms)
         except BaseException:
             self.close()
             raise
+
+    def prepare_disks(self) -> DiskFaults:
+        if not os.path.exists(os.environ.get("TROUPE_TEST_FAULTS_LIBRARY", "")):
+            raise RunFailed("TROUPE_TEST_FAULTS_LIBRARY does not name the library that slows "
+                            "the disks; run ./dev bench disks")
+        folder = self.enter_context(tempfile.TemporaryDirectory(prefix="troupe-bench-"))
+        disks = self.enter_context(contextlib.closing(DiskFaults(pathlib.Path(folder) / "faults")))
+        self.preload = disks.env
+        return disks
 
     def start(self, programs: dict[str, typing.Any], row: Row, count: int) -> Target:
         if count == 1:
@@ -184,7 +199,8 @@ class Deployment(contextlib.ExitStack):
         if row.round_trip_us:
             nodes.reroute_links(self.enter_context(
                 delay_line(programs, row.round_trip_us, [x.cluster_port for x in nodes.all])))
-        nodes.start()
+        with mock.patch.dict(os.environ, self.preload):
+            nodes.start()
         self.unbalanced = nodes
         return Target(tuple(nodes.ports), tuple(nodes.pids), tuple(x.http_port for x in nodes.all))
 
@@ -201,7 +217,7 @@ class RabbitDeployment(Deployment):
         folder = self.enter_context(
             tempfile.TemporaryDirectory(prefix="troupe-bench-", dir=programs["folder"]))
         members = self.enter_context(
-            rabbitmq(pathlib.Path(folder), count, prefix=programs[RABBITMQ]))
+            rabbitmq(pathlib.Path(folder), count, prefix=programs[RABBITMQ], preload=self.preload))
         check_replication(members)
         return Target(tuple(x.mqtt_port for x in members), tuple(x.pid for x in members))
 
@@ -235,7 +251,7 @@ class Testbed(contextlib.AbstractContextManager):
     def deploy(self, which: str, row: Row) -> None:
         """Starts both programs before it waits, so that they balance at the same time."""
         count = row.nodes or self.nodes
-        shape = count, row.settings, row.round_trip_us
+        shape = count, row.settings, row.round_trip_us, row.sync_delay_ms
         if shape != self.shape:
             self.discard_nodes(*self.deployments)
             self.shape = shape

@@ -1,4 +1,7 @@
-"""The rows of `./dev bench traffic`: very many devices that each send rarely, and two floods."""
+"""The rows of `./dev bench traffic`: very many devices that each send rarely, and two floods.
+
+`./dev bench disks` repeats some of them on slow disks.
+"""
 
 import dataclasses
 import math
@@ -15,6 +18,9 @@ STEADY_PICTURES = f"{PICTURES} --undelivered 48"
 BYSTANDERS = "--idle 300 --probes 9 --keep-alive 10 --drain 10"
 ARRIVE = "arrive --devices 3000"
 FEW = "commands --devices 100 --inflight 100"
+# By the prefix of the rows: the ms that are added to a sync, and the µs of a round trip.
+SLOW_DISKS = {"sync4": (4, 0), "sync1": (1, 0), "distant": (4, 2000)}
+SLOW_DISK_LOADS = ("uplink-1000", "uplink-5000", "commands", "few-paced")
 
 
 def value(title: str, *path: str, unit: float = 1, higher_is_better: bool = False,
@@ -124,3 +130,16 @@ def traffic_rows() -> list[Row]:
     return [*costs, *steady, offered, *floods,
             *(dataclasses.replace(x, brokers=(TROUPE,), baseline=False, once=True)
               for x in tenfold), *variants, *single]
+
+
+def disk_rows() -> list[Row]:
+    """RabbitMQ's nodes find each other by themselves, so no delay line fits between them."""
+    loads = {row.name: row for row in traffic_rows()}
+    return [dataclasses.replace(
+        row, name=f"{prefix}-{row.name}", nodes=3, sync_delay_ms=sync_ms, round_trip_us=trip_us,
+        title=f"syncs {sync_ms} ms longer" + f", round trip of {trip_us // 1000} ms" * bool(trip_us)
+        + f": {row.title}",
+        brokers=(TROUPE, RABBITMQ) if RABBITMQ in row.brokers else (TROUPE,))
+        for prefix, (sync_ms, trip_us) in SLOW_DISKS.items()
+        for row in map(loads.__getitem__, SLOW_DISK_LOADS)
+        if not (trip_us and RABBITMQ in row.brokers)]
