@@ -168,7 +168,7 @@ def add_licenses_and_sbom(build: Build, root: pathlib.Path,
                                       if name not in private}, build.system.root)
     sources = {package.source for package in packages}
     packages |= {package: []
-                 for package in sbom.compiled_in_packages(build.has_raft, build.system.root)
+                 for package in sbom.compiled_in_packages(build.system.root)
                  if package.source not in sources}
     licenses = root / "share/doc/troupe/licenses"
     copy(PACKAGING / "copyright", licenses / "troupe")
@@ -183,7 +183,7 @@ def add_licenses_and_sbom(build: Build, root: pathlib.Path,
         components.append(
             sbom.conda_component("librdkafka", private_librdkafka.VERSION, root, [kafka]))
     if build.has_raft:
-        components.append(sbom.go_component(root / "lib" / RAFT_LIBRARY))
+        components += sbom.go_components(root / "lib" / RAFT_LIBRARY)
     if "dashboard" in build.parts:
         components += sbom.npm_components("admin/dashboard")
     if (root / "share/doc/troupe/html").exists():

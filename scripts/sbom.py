@@ -79,16 +79,14 @@ def group_by_package(copies: Mapping[str, pathlib.Path],
     return groups
 
 
-def compiled_in_packages(has_raft: bool, root: pathlib.Path) -> set[Package]:
-    """The packages with the headers and Go sources that packaging/copyright names."""
+def compiled_in_packages(root: pathlib.Path) -> set[Package]:
+    """The packages with the headers that packaging/copyright names."""
     paragraphs = (SOURCE / "packaging/copyright").read_text().split("\n\n")
     patterns = ["/" + pattern for text in paragraphs
                 for pattern in email.message_from_string(text).get("Files", "").split()
                 # libstdc++ is listed as a shared library, and other compilers share its folder.
                 if not pattern.startswith("usr/include/c++/")]
-    folders = {"/usr/include/": root} | ({"/usr/share/gocode/": HOST} if has_raft else {})
-    return {package for folder, at in folders.items() for package in find_owners(
-        (x for x in patterns if x.startswith(folder)), at).values()}
+    return set(find_owners((x for x in patterns if x.startswith("/usr/include/")), root).values())
 
 
 def library(name: str, version: str, namespace: str, query: str = "") -> Json:
@@ -121,9 +119,11 @@ def gcc_component(compiler: str, root: pathlib.Path, files: Iterable[str]) -> Js
             "components": file_components(root, files)}
 
 
-def go_component(shared_object: pathlib.Path) -> Json:
-    version = output_of("go", "version", shared_object).rpartition(": go")[2].split()[0]
-    return library("stdlib", version, "golang")
+def go_components(shared_object: pathlib.Path) -> list[Json]:
+    """Go's standard library and the modules that were linked."""
+    built = json.loads(output_of("go", "version", "-m", "-json", shared_object))
+    return [library("stdlib", built["GoVersion"].split()[0].removeprefix("go"), "golang"),
+            *(library(x["Path"], x["Version"], "golang") for x in built["Deps"])]
 
 
 def npm_components(folder: str) -> list[Json]:

@@ -12,7 +12,6 @@ import subprocess
 import unittest
 
 SOURCE = pathlib.Path(os.environ["TROUPE_SOURCE_DIR"])
-GO_PATH = "/usr/share/gocode"
 PARAGRAPHS = [email.message_from_string(text) for text in
               (SOURCE / "packaging/copyright").read_text().split("\n\n")]
 # "*" is Troupe's own paragraph, which would match every library.
@@ -28,19 +27,18 @@ def unnamed(folders):
 
 class Copyright(unittest.TestCase):
     def test_it_names_every_go_package_of_the_raft_core(self):
-        if not shutil.which("go") or not os.path.isdir(f"{GO_PATH}/src/go.etcd.io"):
-            self.skipTest("install Go and golang-etcd-server-dev")
+        if not shutil.which("go"):
+            self.skipTest("install Go")
         listed = subprocess.run(
             ["go", "list", "-deps", "-f",
              "{{if .DepOnly}}{{.Standard}} {{.ImportPath}}{{end}}",
              *sorted(SOURCE.glob("cluster/raft/*.go"))],
-            env={**os.environ, "GO111MODULE": "off", "GOPATH": GO_PATH,
-                 "GOFLAGS": "", "GOPROXY": "off", "CGO_ENABLED": "1"},
+            env={**os.environ, "CGO_ENABLED": "1"}, cwd=SOURCE / "cluster/raft",
             stdout=subprocess.PIPE, text=True, check=True).stdout
-        roots = {"true": "usr/share/go-VERSION/src", "false": "usr/share/gocode/src"}
+        roots = {"true": "usr/share/go-VERSION/src", "false": "go/pkg/mod"}
         folders = [f"{roots[standard]}/{package}"
                    for standard, package in map(str.split, listed.splitlines())]
-        self.assertIn("usr/share/gocode/src/go.etcd.io/etcd/raft", folders)
+        self.assertIn("go/pkg/mod/go.etcd.io/raft/v3", folders)
         self.assertIn("usr/share/go-VERSION/src/runtime", folders)
         self.assertEqual([], unnamed(folders))
 
@@ -53,7 +51,7 @@ class Copyright(unittest.TestCase):
 
     def test_an_unknown_library_is_reported(self):
         folders = ["admin/dashboard/node_modules/preact-router",
-                   "usr/share/gocode/src/go.etcd.io/etcd/wal"]
+                   "go/pkg/mod/go.etcd.io/bbolt"]
         self.assertEqual(folders, unnamed(folders))
 
     def test_every_library_has_a_holder_and_a_license_text(self):

@@ -82,6 +82,8 @@ class Content(unittest.TestCase):
             self.assertEqual(run("dpkg-query", "-W", "-f", "${Version}", name).stdout,
                              versions[name])
         self.assertEqual(run("c++", "-dumpfullversion").stdout.strip(), versions["gcc"])
+        if (unpacked / "lib/libtroupe_raft.so").exists():
+            self.assertRegex(versions["go.etcd.io/raft/v3"], r"^v3\.")
         for x in components:
             if x["purl"].startswith("pkg:deb/"):
                 self.assertTrue((unpacked / "share/doc/troupe/licenses" / x["name"]).read_bytes())
