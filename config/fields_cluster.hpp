@@ -223,8 +223,8 @@ inline const auto fields<cluster> = field_list{
         {200ms, 1min},
         reload::cold,
         "How long a leader may be silent before another one is elected. The "
-        "actual timeout is random, up to twice this value. It must be more "
-        "than twice as long as a slow disk write."},
+        "actual timeout is random, up to twice this value. It must be longer "
+        "than a slow disk write."},
   field{&cluster::slow_disk_threshold,
         "slow_disk_threshold",
         {0ms, 1min},
