@@ -109,6 +109,20 @@ class SlowDisks(DiskCase):
         self.publish(publisher)  # takes a quarter of a minute
         self.assertEqual(transfers(), before)
 
+    def test_leaders_stay_while_all_syncs_take_900_ms(self) -> None:
+        self.start()
+        publisher = self.client(self.b, "publisher")
+        self.publish(publisher)
+        for disk in self.disks.values():
+            disk.delay_syncs(900)
+
+        def terms() -> float:
+            return sum(x.metric("troupe_cluster_terms_total") for x in self.cluster.nodes)
+        before = terms()
+        for number in range(10):
+            self.assertLess(publisher.publish_acked(f"slow/{number}", b"x", True), 0x80)
+        self.assertEqual(terms(), before)
+
 
 class FullDisks(DiskCase):
     def test_messages_are_refused_when_two_of_three_disks_are_full(self) -> None:
