@@ -15,7 +15,7 @@ void raft_node::tell_early() {
     return;
   for (auto& x : replicas_)
     if (shape_.broken != broken_rule::votes_wait_for_fsync
-        || x->log->leader() == shard::node_id::none)
+        || x->log->last_index() == x->last_written)
       x->log->written(storage::log_ticket::all);
 }
 

@@ -19,6 +19,15 @@ log_start first_start() {
   return made;
 }
 
+/// 0 unless it is a request for a vote or its answer. The core's messages begin
+/// with type, receiver, sender and term, each behind a tag.
+std::uint64_t term_of_vote(const std::vector<std::uint8_t>& message) {
+  if (message.at(1) != 5 && message.at(1) != 6)
+    return 0;
+  const std::uint64_t low = message.at(7);
+  return low < 0x80 ? low : low - 0x80 + (std::uint64_t{message.at(8)} << 7U);
+}
+
 } // namespace
 
 raft_node::replica::replica(const shard_options& options, memory_rows found)
@@ -62,6 +71,7 @@ raft_node::raft_node(node_id id, node_world& world, const node_shape& shape)
     world_(world),
     shape_(shape),
     on_disk_(simulated_shards, {stored_state{{}, first_start()}}),
+    voted_in_(simulated_shards),
     stale_(simulated_shards) {}
 
 raft_node::~raft_node() {
@@ -97,8 +107,11 @@ void raft_node::open_store() {
   store_ = std::make_unique<storage::log_store>(store_options());
   store_->start([this](std::span<const storage::appended> group) {
     if (told_)
-      for (const auto& x : group)
-        replicas_[x.shard]->log->appended(x.index);
+      for (const auto& x : group) {
+        auto& to = *replicas_[x.shard];
+        to.last_written = x.index == 0 ? to.last_written : x.index;
+        to.log->appended(x.index);
+      }
   });
 }
 
@@ -127,6 +140,11 @@ void raft_node::start() {
     replicas_.push_back(std::move(made));
     replicas_.back()->log = std::make_unique<raft_log>(
       options, *engine_, *store_, times, callbacks(shard));
+    const auto& log = *replicas_.back()->log;
+    replicas_.back()->last_written = log.last_index();
+    if (log.term() < voted_in_[shard])
+      world_.wrong(
+        text("the vote in term ", voted_in_[shard], " is forgotten"));
   }
 }
 
@@ -291,6 +309,9 @@ void raft_node::transfer(std::uint16_t shard, node_id to) {
 }
 
 void raft_node::send(outgoing what) {
+  if (shape_.broken != broken_rule::apply_waits_for_fsync)
+    voted_in_[what.shard] =
+      std::max(voted_in_[what.shard], term_of_vote(what.bytes));
   if (shape_.broken == broken_rule::apply_waits_for_fsync)
     held_.push_back(std::move(what));
   else
@@ -369,7 +390,7 @@ void raft_node::run() {
   for (auto& x : replicas_) {
     const auto last = x->log->last_index();
     if (last < std::exchange(x->last_seen, last))
-      world_.truncated();
+      world_.truncated(*this);
   }
   world_.to_write(*this);
 }

@@ -74,7 +74,7 @@ public:
                      std::uint64_t term) = 0;
   virtual void rows(std::uint16_t shard, shard::log_index index,
                     lines&& dump) = 0;
-  virtual void truncated() = 0;
+  virtual void truncated(raft_node& which) = 0;
   virtual void members_changed() {}
   virtual void wrong(const std::string& what) = 0;
 
@@ -159,8 +159,9 @@ private:
     std::unique_ptr<cluster::raft_log> log;
     shard::log_start start; ///< of its state
     shard::log_index applied = 0;
-    shard::log_index last_seen = 0; ///< in the log
-    time_point proposed_at{};       ///< time of the last entry proposed
+    shard::log_index last_seen = 0;    ///< in the log
+    shard::log_index last_written = 0; ///< as the store has told
+    time_point proposed_at{};          ///< time of the last entry proposed
     std::map<shard::entry_ptr, proposal> proposed;
   };
   struct outgoing {
@@ -207,6 +208,8 @@ private:
   std::vector<std::unique_ptr<replica>> replicas_;
   /// The rows of each shard that a start may find: since the last sync.
   std::vector<std::vector<stored_state>> on_disk_;
+  /// By shard, the last term in which a vote has left this node.
+  std::vector<std::uint64_t> voted_in_;
   std::vector<wish> wanted_; ///< from its disk
   std::uint64_t life_ = 0;
   std::uint64_t proposed_ = 0; ///< counts what states wanted proposed

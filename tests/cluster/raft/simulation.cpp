@@ -159,6 +159,15 @@ void raft_simulation::to_write(raft_node& by) {
   });
 }
 
+/// The power often fails around the write that replaces entries.
+void raft_simulation::truncated(raft_node& which) {
+  ++counters_.truncations;
+  if (!calm_ && chance(0.7))
+    after(std::chrono::milliseconds{random(1, 15)}, [this, &which] {
+      crash(which, std::chrono::milliseconds{random(1, 300)});
+    });
+}
+
 // ---- clients ---------------------------------------------------------------
 
 raft_node* raft_simulation::leader_of(std::uint16_t shard) {

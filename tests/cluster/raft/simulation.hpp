@@ -84,7 +84,7 @@ private:
   void leads(shard::node_id by, std::uint16_t shard,
              std::uint64_t term) override;
   void rows(std::uint16_t shard, shard::log_index index, lines&& dump) override;
-  void truncated() override { ++counters_.truncations; }
+  void truncated(raft_node& which) override;
   void members_changed() override { ++counters_.changes; }
   void wrong(const std::string& what) override;
 

@@ -102,7 +102,7 @@ BOOST_AUTO_TEST_CASE(a_reply_before_the_fsync_is_noticed) {
 }
 
 BOOST_AUTO_TEST_CASE(a_vote_before_the_fsync_is_noticed) {
-  is_noticed(broken_rule::votes_wait_for_fsync, 19);
+  is_noticed(broken_rule::votes_wait_for_fsync);
 }
 
 BOOST_AUTO_TEST_CASE(applying_before_the_fsync_is_noticed) {
@@ -110,7 +110,7 @@ BOOST_AUTO_TEST_CASE(applying_before_the_fsync_is_noticed) {
 }
 
 BOOST_AUTO_TEST_CASE(a_conflicting_suffix_that_stays_is_noticed) {
-  is_noticed(broken_rule::conflicting_suffix_goes, 88);
+  is_noticed(broken_rule::conflicting_suffix_goes);
 }
 
 BOOST_AUTO_TEST_CASE(a_log_that_is_not_reset_behind_a_state_is_noticed) {
