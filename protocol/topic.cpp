@@ -97,16 +97,16 @@ parse_subscription_filter(std::string_view text) noexcept {
   subscription_filter parsed{
     .what = kind::plain, .share_name = {}, .filter = text};
   if (text.size() > text_size_max)
-    return reason_code::topic_filter_invalid;
+    return std::unexpected{reason_code::topic_filter_invalid};
   if (skip_prefix(parsed.filter, "$share/")) {
     parsed.what = kind::shared;
     const auto separator = parsed.filter.find('/');
     if (separator == std::string_view::npos)
-      return reason_code::topic_filter_invalid;
+      return std::unexpected{reason_code::topic_filter_invalid};
     parsed.share_name = parsed.filter.substr(0, separator);
     parsed.filter.remove_prefix(separator + 1);
     if (!is_valid_topic_name(parsed.share_name)) // not empty, no wildcards
-      return reason_code::topic_filter_invalid;
+      return std::unexpected{reason_code::topic_filter_invalid};
   } else if (skip_prefix(parsed.filter, "$queue/")) {
     parsed.what = kind::shared;
     parsed.share_name = text.substr(0, std::string_view{"$queue"}.size());
@@ -114,7 +114,7 @@ parse_subscription_filter(std::string_view text) noexcept {
     parsed.what = kind::exclusive;
   }
   if (!is_valid_topic_filter(parsed.filter))
-    return reason_code::topic_filter_invalid;
+    return std::unexpected{reason_code::topic_filter_invalid};
   return parsed;
 }
 
@@ -126,14 +126,14 @@ parse_delayed_topic(std::string_view topic) noexcept {
   const auto separator = topic.find('/');
   if (separator == 0 || separator == std::string_view::npos
       || separator + 1 == topic.size())
-    return reason_code::topic_name_invalid;
+    return std::unexpected{reason_code::topic_name_invalid};
   for (const auto digit : topic.substr(0, separator)) {
     if (digit < '0' || digit > '9')
-      return reason_code::topic_name_invalid;
+      return std::unexpected{reason_code::topic_name_invalid};
     parsed.delay_seconds =
       parsed.delay_seconds * 10 + static_cast<std::uint32_t>(digit - '0');
     if (parsed.delay_seconds > delay_seconds_max)
-      return reason_code::topic_name_invalid;
+      return std::unexpected{reason_code::topic_name_invalid};
   }
   parsed.topic = topic.substr(separator + 1);
   return std::optional{parsed};
