@@ -20,7 +20,7 @@ namespace {
 constexpr std::chrono::milliseconds job_condition_time_max{500};
 
 base::result<std::vector<std::optional<devices::shadow>>>
-shadows_for_condition(actors::shared_state& node, const std::string& where,
+shadows_for_condition(actors::device_shared& node, const std::string& where,
                       const std::vector<devices::device>& rows) {
   if (!may_read_shadow(where))
     return std::vector<std::optional<devices::shadow>>(rows.size());
@@ -63,7 +63,7 @@ base::result<void> check_job_condition(actors::shared_state& node,
   return {};
 }
 
-base::result<void> keep_matching_devices(actors::shared_state& node,
+base::result<void> keep_matching_devices(actors::device_shared& node,
                                          const std::string& where,
                                          std::vector<devices::device>& rows) {
   const auto parsed = parse_device_condition(where);

@@ -8,6 +8,7 @@
 #include <vector>
 
 namespace troupe::actors {
+struct device_shared;
 struct shared_state;
 } // namespace troupe::actors
 
@@ -20,7 +21,7 @@ base::result<void> check_job_condition(actors::shared_state& node,
                                        const std::string& tenant);
 
 /// The `device_hub::condition_filter`.
-base::result<void> keep_matching_devices(actors::shared_state& node,
+base::result<void> keep_matching_devices(actors::device_shared& node,
                                          const std::string& where,
                                          std::vector<devices::device>& rows);
 
