@@ -22,7 +22,8 @@ BY_WORD = ("timeline.view.", "timeline.event.", "timeline.reason.", "timeline.de
            "ban.", "role.", "rule.", "state.", "trouble.", "actions.", "connectors.", "sources.",
            "alarm.", "counter.", "health.", "setting.", "channel.", "drain.state.",
            "credential.type.", "trace.type.", "receipt_reason.", "error.status.", "reason.", "hop.",
-           "home.job.", "authenticator.", "audit.do.", "audit.of.", "certificates.kind.", "impact.of.", "impact.is.",
+           "home.job.", "authenticator.", "audit.do.", "audit.of.", "certificates.kind.",
+           "impact.of.", "impact.is.",
            "settings.subject.", "settings.type.", "settings.origin.", "settings.locked.")
 
 

@@ -76,7 +76,8 @@ class Words(OneBroker):
             self.choose_file("devices.xlsx", b"PK\x03\x04 a workbook")
             self.click("import.dry_run")
             self.expect_plain("main [role=alert]")
-            self.choose_file("devices.csv", "name,kind,secret\natm-1,atm,another\n终端,atm,\n".encode())
+            self.choose_file("devices.csv",
+                             "name,kind,secret\natm-1,atm,another\n终端,atm,\n".encode())
             self.run_import(dry_run=True)
             self.read(".report .notice", self.texts["import.replace_credentials"])
             self.expect_plain(".report .notice")
