@@ -1,5 +1,6 @@
 #include "cli/ca_files.hpp"
 
+#include "base/text_file.hpp"
 #include "base/whole_file.hpp"
 
 namespace troupe::cli {
@@ -11,7 +12,11 @@ valid_for(unsigned days, net::certificate_authority::time_point now) {
 
 net::certificate_authority read_ca(const std::filesystem::path& directory) {
   const auto text_of = [&](const char* name) {
-    return base::read_whole_file(directory / name, 64U << 20U);
+    try {
+      return base::read_text_file(directory / name, 64U << 20U);
+    } catch (const base::wrong_encoding& why) {
+      throw net::certificate_error(why.what());
+    }
   };
   try {
     auto ca = net::certificate_authority::read(

@@ -1,5 +1,6 @@
 #include "cli/certs_commands.hpp"
 
+#include "base/text_file.hpp"
 #include "base/whole_file.hpp"
 #include "net/certificate_authority.hpp"
 #include "server/process/exit_codes.hpp"
@@ -57,8 +58,10 @@ void write(const fs::path& directory, const std::string& name,
   write_key_or_certificate(certificate_of(directory, name), what.certificate);
 }
 
-std::string read(const fs::path& file) {
-  return base::read_whole_file(file, largest_file);
+std::string read(const fs::path& file) try {
+  return base::read_text_file(file, largest_file);
+} catch (const base::wrong_encoding& why) {
+  throw net::certificate_error(why.what());
 }
 
 } // namespace
@@ -177,8 +180,8 @@ int certs_commands::make() const {
   const bool is_new = !fs::exists(at / "ca.pem");
   auto authority =
     is_new ? net::certificate_authority::make(
-      "Troupe CA", valid_for(ca_days, now),
-      sm2_ ? net::key_algorithm::sm2 : net::key_algorithm::ecdsa_p256)
+               "Troupe CA", valid_for(ca_days, now),
+               sm2_ ? net::key_algorithm::sm2 : net::key_algorithm::ecdsa_p256)
            : read_ca(at);
   const bool is_sm2 = authority.algorithm() == net::key_algorithm::sm2;
   if (sm2_ && !is_sm2)

@@ -29,6 +29,17 @@ std::string container_path(std::string path) {
   return (fs::path{"/opt/emqx"} / path).lexically_normal().string();
 }
 
+/// EMQX writes its own files in UTF-8, beside those that people have edited, so
+/// `encoding` is only for those that are not UTF-8.
+std::string imported_text(const std::string& name, std::string bytes,
+                          const std::string& encoding) try {
+  const base::text_encoding named{
+    base::line_not_utf8(bytes) == 0 ? "" : encoding, base::named_with::option};
+  return base::text_of_lines(std::move(bytes), named);
+} catch (const base::wrong_encoding& why) {
+  throw base::wrong_encoding(name + ": " + why.what());
+}
+
 } // namespace
 
 std::string import_file::own_name() const {
@@ -95,17 +106,12 @@ import_file import_files::read(const std::string& name) const {
   try {
     if (auto outline = abridged_emqx4_export(name))
       return {.name = name, .text = std::move(*outline), .is_abridged = true};
-    auto bytes = base::read_whole_file(name, auth::user_limits{}.file_bytes);
-    // EMQX writes its own files in UTF-8, beside those that people have edited.
-    const base::text_encoding encoding{
-      base::line_not_utf8(bytes) == 0 ? "" : encoding_,
-      base::named_with::option};
-    auto text = base::text_of_lines(std::move(bytes), encoding);
+    auto text = imported_text(
+      name, base::read_whole_file(name, auth::user_limits{}.file_bytes),
+      encoding_);
     // A carriage return that ends a comment must not hide the next line.
     std::replace(text.begin(), text.end(), '\r', '\n');
     return {name, std::move(text)};
-  } catch (const base::wrong_encoding& why) {
-    throw base::wrong_encoding(name + ": " + why.what());
   } catch (const fs::filesystem_error& why) {
     throw std::runtime_error(
       name + ": cannot be read: "
@@ -121,9 +127,11 @@ import_file import_files::open_archive(const std::string& name) {
                              + " is an export too; name only the newer one");
   archive_ = std::make_shared<const emqx_archive>(name);
   // It is empty if nothing was changed in the dashboard.
-  return {name + ":cluster.hocon",
-          base::text_of_lines(archive_->settings()) + "\n# end\n",
-          "cluster.hocon"};
+  return {
+    name + ":cluster.hocon",
+    imported_text(name + ":cluster.hocon", archive_->settings(), encoding_)
+      + "\n# end\n",
+    "cluster.hocon"};
 }
 
 import_files::import_files(const std::vector<std::string>& names,
