@@ -315,7 +315,7 @@ class Users(InFolder):
         self.assertRegex(self.bring("emqx", *files, code=EXIT_CONFIGURATION),
                          r"acl\.conf: line 1 is not valid UTF-8; .*--encoding gb18030")
         self.bring("emqx", *files, more=("--encoding", "gb18030"))
-        for name in "acl.toml", "users":
+        for name in "acl.toml", "imported-users":
             self.assertIn("安", (self.made / name).read_text())
 
     def test_a_null_password_is_called_missing(self) -> None:
