@@ -33,9 +33,13 @@ std::string container_path(std::string path) {
 /// `encoding` is only for those that are not UTF-8.
 std::string imported_text(const std::string& name, std::string bytes,
                           const std::string& encoding) try {
-  const base::text_encoding named{
-    base::line_not_utf8(bytes) == 0 ? "" : encoding, base::named_with::option};
-  return base::text_of_lines(std::move(bytes), named);
+  const bool is_utf8 = base::line_not_utf8(bytes) == 0;
+  // An export of EMQX 4 may have binary salts, which no encoding must change.
+  if (!is_utf8)
+    if (auto exported = base::decode_secret(bytes); is_emqx4_export(exported))
+      return exported;
+  return base::text_of_lines(
+    std::move(bytes), {is_utf8 ? "" : encoding, base::named_with::option});
 } catch (const base::wrong_encoding& why) {
   throw base::wrong_encoding(name + ": " + why.what());
 }

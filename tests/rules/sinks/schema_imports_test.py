@@ -111,6 +111,8 @@ class FromEmqx(InFolder):
         self.assertEqual({"s": {"type": "protobuf", "source": source, "description": ""}},
                          settings["schema_registry"]["schemas"])
         self.assertIs(True, settings["rule_engine"]["rules"]["r"]["enable"])
+        # The binary salt is not valid GB18030 either.
+        self.bring("emqx", conf, export, more=("--replace", "--encoding", "gb18030"))
 
 
 if __name__ == "__main__":
