@@ -163,7 +163,7 @@ bool import_draft::add_api_key(const std::string& id,
   std::vector<std::string> problems;
   // A second colon would begin the role, and spaces around a line are dropped.
   if (std::count(line.begin(), line.end(), ':') != 1
-      || line.find_first_of(" \t\r\n") != line.npos
+      || line.find_first_of(" \t\r\n") != line.npos || !base::is_utf8(line)
       || admin::read_key_file(line, "", problems).size() != 1)
     return false;
   api_keys_.emplace(id, secret);

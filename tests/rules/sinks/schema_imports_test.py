@@ -99,14 +99,17 @@ class FromEmqx(InFolder):
         source = ('import "google/protobuf/empty.proto";\n'
                   "message M { optional google.protobuf.Empty e = 1; }")
         export = self.write("export.json", json.dumps({
-            "version": "4.4", "apps": [], "blacklist": [], "auth_mnesia": [], "acl_mnesia": [],
+            "version": "4.4", "blacklist": [], "auth_mnesia": [], "acl_mnesia": [],
+            "apps": [{"id": "app", "secret": "SALT", "status": True, "expired": "undefined"}],
             "schemas": [{"name": "s", "parser_type": "protobuf", "schema": source},
                         {"name": "far", "parser_type": "3rd-party"}],
             "rules": [{"id": "r", "enabled": True, "actions": [{"name": "inspect", "args": {}}],
                        "rawsql": "SELECT schema_decode('s', payload, 'M') AS m FROM t"}],
             "users": [{"password": "SALT"}]}).encode().replace(b"SALT", b"\xff"))
         conf = self.write("emqx.conf", "allow_anonymous = true\nlistener.tcp.external = 1883\n")
-        self.assertIn("schemas.far is left out", self.bring("emqx", conf, export))
+        said = self.bring("emqx", conf, export)
+        self.assertIn("schemas.far is left out", said)
+        self.assertIn("app is left out, because its ID or secret", said)
         settings = self.settings()
         self.assertEqual({"s": {"type": "protobuf", "source": source, "description": ""}},
                          settings["schema_registry"]["schemas"])
