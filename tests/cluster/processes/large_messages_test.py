@@ -206,7 +206,8 @@ class Settings(Case):
         if newest_version_of(PREVIOUS_PROGRAM) > 12:
             self.skipTest("the previous program has the limit too")
         for node in self.cluster.nodes:
-            node.start(*previous_settings(OLD), program=PREVIOUS_PROGRAM)
+            node.start(*previous_settings(OLD), "retainer.max_payload_size=256MB",
+                       program=PREVIOUS_PROGRAM)
         for node in self.cluster.nodes:
             node.wait_until_ready()
         image = self.store_larger_setting_and_message()
