@@ -66,6 +66,9 @@ void message_history::add(direction way, const base::shared_bytes& message,
   // Of equal blocks the first one stays, which has the longest run behind it.
   for (auto block = std::min(message.size() / block_bytes, blocks_max);
        block-- != 0;) {
+    constexpr std::size_t ahead = 16;
+    __builtin_prefetch(
+      &message[(block - std::min(block, ahead)) * block_bytes]);
     const auto hash =
       hash_anchor(&message[block * block_bytes], anchors_.size());
     anchors_[hash.slot] = {number,
@@ -123,7 +126,11 @@ message_history::find(bytes_view message, std::size_t begin) const {
     return std::nullopt;
   for (auto block = begin + header_bytes;
        block + block_bytes + anchor_bytes <= message.size();
-       block += stride_bytes)
+       block += stride_bytes) {
+    // Otherwise each attempt would wait for its own cache miss.
+    for (auto at = block; at != block + block_bytes; ++at)
+      __builtin_prefetch(
+        &anchors_[hash_anchor(&message[at], anchors_.size()).slot]);
     for (auto at = block; at != block + block_bytes; ++at) {
       auto source = look_up(&message[at]);
       if (!source)
@@ -140,6 +147,7 @@ message_history::find(bytes_view message, std::size_t begin) const {
         return match{at - before, *source};
       break; // One comparison in each stride keeps the search linear.
     }
+  }
   return std::nullopt;
 }
 
