@@ -7,10 +7,10 @@ const routesOfScope = {
   connections: /^(client|subscriptions|topics|mqtt|groups|troubles|stream|messages|banned)/,
   publish: /^publish/,
   devices: /^(device|job|files|receipts|fleet\/s)/,
-  monitoring: /^(alarms|log\b|trace|preview|certificates|fleet\/backlogs)/,
+  monitoring: /^(alarms|monitor|log\b|trace|preview|certificates|fleet\/backlogs)/,
   data_integration: /^(rule|connector|action|source|dead_letters|schema_)/,
   access_control: /^auth/,
-  cluster_operations: /^(node|monitor|cluster|move|sites|backup)/,
+  cluster_operations: /^(node|cluster|move|sites|backup)/,
   system: /^(listeners|configs|mt\/|exhooks)/,
   audit: /^audit/,
 };

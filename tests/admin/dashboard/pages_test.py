@@ -7,7 +7,7 @@ import json
 import time
 
 from tests.admin.dashboard.fleet import CHINESE, LONG, MARKUP
-from tests.admin.dashboard.pages import TEXTS, Pages, main
+from tests.admin.dashboard.pages import MESSAGES, TEXTS, Pages, main
 from tests.admin.dashboard.proxy import Proxy
 from tests.support.broker import Broker
 
@@ -32,7 +32,7 @@ PAGES = [
     ("client/atm-0012?tab=trace", "clients.title", "atm-0012"),
     ("client/atm-0031", "clients.title", "atm-0031/set"),
     ("client/atm-0031?tab=queue", "clients.title", "21.5 °C"),
-    ("client/till-0666", "clients.title", "flapping"),
+    ("client/till-0666", "clients.title", "flapping is detected"),
     ("topics", "topics.title", "prices/#"),
     ("topics?match_topic=prices/1", "topics.title", MARKUP),
     ("retained", "retained.title", "plant/1/state"),
@@ -72,7 +72,7 @@ PAGES = [
 class EachPage(Pages):
     def every_page(self) -> None:
         for page, title, some in PAGES:
-            self.see(page, title, some)
+            self.see(page, title, MESSAGES.get(some, some) if self.texts is TEXTS["zh"] else some)
 
     def test_in_english(self) -> None:
         self.every_page()

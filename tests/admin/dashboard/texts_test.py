@@ -123,7 +123,7 @@ class Messages(unittest.TestCase):
                    "must be a duration such as 500ms, 15s or 2m",
                    "save the file as UTF-8, or name its encoding, as with ?encoding=gb18030"}
         # These are the C library's.
-        pieces -= {"Address already in use", "No such file or directory"}
+        pieces -= {"Address already in use", "Connection refused", "No such file or directory"}
         self.assertEqual([], sorted(x for x in pieces if x not in literals))
 
 

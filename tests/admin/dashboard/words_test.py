@@ -185,6 +185,8 @@ class Layout(OneBroker):
                      {"topic": "notes/outlet-17/door", "payload": "word " * 80, "qos": 1})
         self.see("groups", "groups.title")
         self.assertEqual((1, 1), (self.lines_of(group), self.lines_of(topic)))
+        self.assertEqual(0, self.browser.run(
+            f"(x => x.scrollWidth - x.clientWidth)({self.element('.table')})"))
         self.see("streams/notes", "streams.title")
         self.assertEqual(1, self.lines_of("notes/outlet-17/door"))
 

@@ -7,7 +7,7 @@ import { List, type Filter } from "../parts/List";
 import { Badge, Failure } from "../parts/Notice";
 import type { Reply } from "../replies";
 import { route } from "../route";
-import { clock, count, known, moment, t } from "../texts";
+import { clock, count, durationText, known, moment, t } from "../texts";
 import type { Change } from "../types";
 import { useAnswer } from "../useAnswer";
 import { auditAction, decoded } from "./auditAction";
@@ -55,7 +55,7 @@ function Verification() {
   return (
     <>
       <p>
-        {t("audit.kept", { time: value.retention, size: value.frequent_size })}{" "}
+        {t("audit.kept", { time: durationText(value.retention), size: value.frequent_size })}{" "}
         <button type="button" disabled={outcome === "running"} onClick={verify}>{t("audit.verify")}</button>{" "}
         {typeof outcome === "number" && <Badge tone="good">{t("audit.verified", { n: count(outcome) })}</Badge>}
       </p>

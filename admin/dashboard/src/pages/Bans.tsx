@@ -1,5 +1,6 @@
 import { useState } from "preact/hooks";
 import { call, path } from "../api";
+import { serverText } from "../messages";
 import { Act, type Entered, type Field } from "../parts/Dialog";
 import { List } from "../parts/List";
 import { clock, known, moment, t } from "../texts";
@@ -22,6 +23,9 @@ export function banOf({ as, who, hours, reason }: Entered): Ban {
   };
 }
 
+/** The broker's own reason is translated, and that of an operator stays as it is. */
+export const banReason = (of: Ban): string => (of.by === "flapping detector" ? serverText(of.reason) : of.reason ?? "");
+
 export function Bans() {
   const [turn, next] = useState(0);
   const again = () => next((x) => x + 1);
@@ -34,8 +38,8 @@ export function Bans() {
       columns={[
         { title: "ban.kind", cell: (x) => known(`ban.${x.as}`) ?? x.as },
         { title: "ban.who", kind: "wide", cell: (x) => <span class="name">{x.who}</span> },
-        { title: "ban.reason", cell: (x) => x.reason ?? "" },
-        { title: "ban.by", minor: true, cell: (x) => x.by ?? "" },
+        { title: "ban.reason", cell: banReason },
+        { title: "ban.by", minor: true, cell: (x) => serverText(x.by) },
         { title: "ban.until", cell: (x) => {
           const at = x.until === "infinity" ? undefined : moment(x.until);
           return at === undefined ? t("ban.for_ever") : clock(at);

@@ -7,9 +7,10 @@ import { Badge, Empty, Failure, say, State } from "../parts/Notice";
 import { Payload } from "../parts/Payload";
 import { Facts, pairLines, Table } from "../parts/Table";
 import type { Reply, RowOf } from "../replies";
-import { banFields, banOf } from "./Bans";
+import { banFields, banOf, banReason } from "./Bans";
 import { Trace } from "./Trace";
 import { denialText } from "./Troubles";
+import { mayOpen } from "../rights";
 import { ownTenant, seesPayloads } from "../session";
 import { go, link, refine, route } from "../route";
 import { bytes, clock, duration, known, moment, t, type TextKey } from "../texts";
@@ -119,7 +120,7 @@ function Banned({ of: x, done }: { of: Ban; done: () => void }) {
   const until = x.until === "infinity" ? undefined : moment(x.until);
   return (
     <p class="notice" role="status">
-      <span>{until === undefined ? t("client.ban_for_ever") : t("client.ban_until", { until: clock(until) })} {x.reason && `(${x.reason})`}</span>
+      <span>{until === undefined ? t("client.ban_for_ever") : t("client.ban_until", { until: clock(until) })} {x.reason && `(${banReason(x)})`}</span>
       <Act label="ban.lift" title={t("ban.lift_ask", { who: x.who })} done={done}
         act={() => call("DELETE", path`banned/${x.as}/${x.who}`)} />
     </p>
@@ -168,7 +169,7 @@ export function ClientPage() {
   const gone = error instanceof CallError && error.code === "CLIENTID_NOT_FOUND";
   const x = gone ? undefined : value;
   const at = gone ? "gone" : x?.connected === false ? "away" : "connected";
-  const shown = tabs.filter(([name, , there]) => there.includes(at) && !(name === "trace" && ownTenant()));
+  const shown = tabs.filter(([name, , there]) => there.includes(at) && (name !== "trace" || (mayOpen("traces") && mayOpen("nodes"))));
   const tab = shown.some(([name]) => name === query.tab) ? query.tab : shown[0]?.[0];
   const changed = () => {
     again();

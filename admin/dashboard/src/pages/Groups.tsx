@@ -42,7 +42,8 @@ export function Groups() {
             { name: "topic", label: "subscription.filter", placeholder: "cash/+/paid" }]}
           act={({ group, topic }) => call("POST", path`groups/${`${group}`}`, { topic })} />
         )} columns={[
-        { title: "group.name", cell: (x) => <span class="name">{x.group}</span> },
+        { title: "group.name", cell: (x) => (
+          <><span class="name">{x.group}</span>{x.declared && <small class="why">{t("group.declared")}</small>}</>) },
         { title: "subscription.filter", cell: (x) => <a href={link("topics", "", { topic: `$share/${x.group}/${x.topic}` })}><code>{x.topic}</code></a> },
         { title: "group.backlog", kind: "number", cell: (x) => (
           <Amount of={x.backlog} tone={x.consumers === 0 ? "bad" : "warn"} />) },
@@ -50,7 +51,6 @@ export function Groups() {
         { title: "group.rate", kind: "number", cell: (x) => count(x.rate) },
         { title: "group.members", kind: "number", cell: (x) => count(x.members) },
         { title: "group.consumers", kind: "wide", cell: (x) => <Consumers of={x} /> },
-        { title: "group.declared", minor: true, cell: (x) => t(x.declared ? "yes" : "no") },
         !ownTenant() && { title: "", kind: "act", cell: ({ group, topic, declared }) => declared && (
           <Act label="act.delete" quiet danger title={t("people.delete_ask", { name: `$share/${group}/${topic}` })} text={t("group.delete_help")}
             impact={["groups delete", { name: group, filter: topic }]} act={() => call("DELETE", withQuery(path`groups/${group}`, { topic }))} done={again} />

@@ -53,8 +53,8 @@ export function Resources({ kind }: { kind: Kind }) {
             <><Status of={x} />{x.warnings?.map((text) => <small class="why warning">{serverText(text)}</small>)}</>) },
           kind !== "connectors" && { title: "resource.messages", cell: (x) => <Counted kind={kind} id={idOf(x)} /> },
           { title: "resource.used_by", minor: true, cell: (x) => (kind === "connectors"
-            ? (["actions", "sources"] as const).flatMap((page) => (x[page] ?? []).map((name) => <><a href={link(page)}>{name}</a> </>))
-            : x.rules?.map((id) => <><a href={link("data-rule", id)}>{id}</a> </>)) },
+            ? (["actions", "sources"] as const).flatMap((page) => (x[page] ?? []).map((name) => <><a class="name" href={link(page)}>{name}</a> </>))
+            : x.rules?.map((id) => <><a class="name" href={link("data-rule", id)}>{id}</a> </>)) },
           { title: "", kind: "act", cell: (x) => <Buttons kind={kind} of={x} edit={() => show({ of: x })} done={again} /> },
         ]} />
       {open && <ResourceDialog kind={kind} of={open.of} done={again} close={() => show(undefined)} />}
