@@ -69,7 +69,7 @@ class Messaging(Truth):
         self.assertEqual(NOT_AUTHORIZED, till.publish_acked("vault/1"))
         self.start_trace("till")
         self.assertEqual(NOT_AUTHORIZED, till.publish_acked("vault/1"))  # from the cache
-        self.read(".lines", "by=built_in_database rule=API, client till, rule 1")
+        self.read(".lines", "by=database rule=API, client till, rule 1")
         self.stop_trace()
         for language, rule in (("zh", "API，客户端 till，第 1 条规则"),
                                ("en", "API, client till, rule 1")):
