@@ -257,13 +257,12 @@ class Fleet(Truth):
             {"topic": "plant/#", "permission": "allow", "action": "publish"}])
         self.registry.device("meter", "meter")
         with self.registry.connect(self.broker.port, "meter", subscribe=False) as device:
-            publish_all(device, [("plant/1", f"n{n}".encode()) for n in range(26_000)])
+            publish_all(device, [("plant/1", f"n{n}".encode()) for n in range(21_000)])
         self.client("other").publish_acked("plant/1", b"foreign")
         self.see("device/meter?tab=readings&topic=plant/1", "devices.title", "Only the newest")
-        self.expect("main tbody tr:first-child .payload", ["n25999"])
+        self.expect("main tbody tr:first-child .payload", ["n20999"])
         saved = [x.split(",")[4] for x in self.saved_by("act.save").splitlines()[1:]]
-        self.assertGreaterEqual(len(saved), 20_000)
-        self.assertEqual([f'"n{25_999 - n}"' for n in range(len(saved))], saved)
+        self.assertEqual([f'"n{20_999 - n}"' for n in range(20_000)], saved)
 
     def test_a_jobs_total_keeps_the_devices_that_have_left_its_condition(self) -> None:
         names = [f"atm-{n}" for n in range(24)]
@@ -387,7 +386,7 @@ class ThreeNodes(Truth):
         eventually(lambda: far.publish_acked("vault/1") == NOT_AUTHORIZED)
         self.api.post("/groups/billing", {"topic": "cash/+"}, 204)
         far.publish_acked("$delayed/3600/door/1", b"open")
-        self.api.post("/cluster/c/drain", {})
+        self.api.post("/cluster/c/drain", {"server_reference": "elsewhere:1883"})
         eventually(lambda: self.api.get("/cluster/c/drain")["state"] == "drained")
         self.client("turned-away", c.port, code=USE_ANOTHER_SERVER)
         self.see("", "home.title", f"c · {self.texts['state.drained']}")

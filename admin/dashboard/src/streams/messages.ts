@@ -34,7 +34,7 @@ async function loadOne(stream: Stream, query: Query, start: number, signal: Abor
   const replay: Replay = { stream, messages: [], isCut: false, hasGap: false };
   let requests = 0;
   const prepend = async (from: number, to?: number): Promise<void> => {
-    replay.isCut ||= requests++ >= REQUESTS_MAX || replay.messages.length >= MESSAGES_MAX;
+    replay.isCut ||= requests++ >= REQUESTS_MAX;
     if (replay.isCut) return;
     const { data, meta } = await call<MessagePage>(
       "GET", withQuery(streamAt(stream, "/messages"), { ...query, from, to, limit: PAGE_SIZE }), undefined, signal);
@@ -47,7 +47,10 @@ async function loadOne(stream: Stream, query: Query, start: number, signal: Abor
       if (split !== to) await prepend(split, to);
       if (split > reached) await prepend(reached, split);
     }
-    if (!replay.isCut) replay.messages = data.filter((x) => x.ts < reached).concat(replay.messages);
+    if (replay.isCut) return;
+    const all = data.filter((x) => x.ts < reached).concat(replay.messages);
+    replay.isCut = all.length > MESSAGES_MAX;
+    replay.messages = all.slice(-MESSAGES_MAX);
   };
   await prepend(start);
   return replay;
