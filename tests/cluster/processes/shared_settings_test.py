@@ -85,18 +85,17 @@ class SharedSettings(unittest.TestCase):
         self.assertEqual(32, api.get("/configs/mqtt")["max_inflight"])
 
     @long_tier
-    def test_a_cluster_with_the_previous_release_takes_only_the_released_changes(self) -> None:
+    def test_a_node_of_the_previous_release_takes_the_changes_too(self) -> None:
         for node in self.cluster.nodes:
             node.start(*previous_settings(NEW - 1),
                        program=PREVIOUS_PROGRAM if node is self.c else None)
         for node in self.cluster.nodes:
             node.wait_until_ready()
         api = self.api_of(self.a)
-        said = api.put("/configs/mqtt", {"max_inflight": 5}, 409)["message"]
-        self.assertIn(f"cluster version {NEW}", said)
-        api.put("/configs/retainer", {"msg_expiry_interval": "1h"}, 409)
+        api.put("/configs/mqtt", {"max_inflight": 5})
         api.put("/configs/retainer", {"max_payload_size": "4KB"})
         eventually(lambda: api.get("/configs/retainer?node=c")["max_payload_size"] == "4KB")
+        self.assertEqual(5, api.get("/configs/mqtt?node=c")["max_inflight"])
         self.assertEqual([[]] * 3, [x["problems"] for x in api.get("/configs_changed")["nodes"]])
 
 

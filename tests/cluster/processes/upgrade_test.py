@@ -275,7 +275,9 @@ class LastRelease(UpgradeCase):
 
         self.a.restart()
         self.assertNotIn("not in force", self.a.log())
-        self.assertIn("max_inflight = 77", self.a.ctl("config", "show").stdout)
+        changes = self.a.ctl("config", "changes").stdout
+        self.assertRegex(changes, r"max_inflight +77")
+        self.assertNotIn("reorder_for_poison", changes)
         with log_in(self.a, "of-the-new-program") as root:
             for path, body, _ in GATED:
                 self.assertIn("finalize", root.post(path, body, 409)["message"])
