@@ -73,7 +73,7 @@ BOOST_AUTO_TEST_CASE(what_a_later_version_adds_is_passed_over) {
   const auto x = node(2, "b");
   to.setMagic(0x6b6e'696c'6570'7274);
   to.setLowestVersion(1);
-  to.setHighestVersion(9);
+  to.setHighestVersion(999);
   to.setLane(1);
   to.setClusterId({x.cluster.data(), x.cluster.size()});
   to.setNode(2);

@@ -161,7 +161,7 @@ BOOST_AUTO_TEST_CASE(parts_that_do_not_fit_together_end_the_link) {
 
 BOOST_AUTO_TEST_CASE(the_bulk_lane_sends_no_more_than_the_receiver_takes) {
   link_limits limits;
-  limits.window = 1'000'000;
+  limits.window = 1'010'000; // ten messages, with the headers of their frames
   limits.bulk_queue_full = 500'000;
   link_pair x{node(1, "a"), node(2, "b"), limits};
   x.run();
@@ -170,8 +170,7 @@ BOOST_AUTO_TEST_CASE(the_bulk_lane_sends_no_more_than_the_receiver_takes) {
     x.dialer.its.send(1, text(100'000));
   x.run();
   const auto taken = x.dialed.received.size();
-  BOOST_TEST(taken >= 10);
-  BOOST_TEST(taken <= 12); // the last frame may begin within the window
+  BOOST_TEST(taken == 10);
   BOOST_TEST((x.dialer.fulls == std::vector<bool>{true}));
   // Pings are not held back.
   x.pass(10s);
