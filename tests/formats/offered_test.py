@@ -29,7 +29,6 @@ MEANT: dict[str, str] = {
     'settings: the default of retainer.max_payload_size is "256MB", not "1MB"':
         "A larger message was acknowledged, and not retained.",
     "settings: auth.test_method is gone": "It had no effect.",
-    "settings: durable.reorder_for_poison is gone": "It broke the order of a client's messages.",
 }
 
 UNITS = {"": 1.0, "B": 1, "KB": 2**10, "MB": 2**20, "GB": 2**30, "ms": 1e-3,
