@@ -159,7 +159,7 @@ class Colleagues(Office):
         self.click("act.remove")
         self.api.put("/rules/both", {"actions": [console, other]})
         self.click("data_rule.save")
-        self.read("[role=alert]", self.texts["form.stale"].format(names="Actions"))
+        self.read(".saving [role=alert]", self.texts["form.stale"].format(names="Actions"))
         self.assertEqual(2, len(self.api.get("/rules/both")["actions"]))
         self.save_rule()
         self.assertEqual([], self.api.get("/rules/both")["actions"])

@@ -443,8 +443,7 @@ class FormsAndRoles(DeviceManagement):
         self.read("dialog", "careful-1")
         self.submit()
         self.expect_state("awaiting_approval")
-        self.click("approval.approve")
-        self.expect_refusal("a second person has to approve")
+        self.read("main", self.texts["approval.not_yours"])
 
         self.log_in_with_role("cora", "ns:careful::administrator")
         self.see("job/loud", "jobs.title", self.texts["approval.waits"].format(n=1))

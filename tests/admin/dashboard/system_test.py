@@ -58,12 +58,13 @@ class System(DevicePages):
         settings = (ROOT / "docs/reference/hooks.md").read_text().split("\n## Settings\n")[1]
         settings = settings.split("\n## ")[0]
         url = f"http://127.0.0.1:{free_port()}"
-        for _ in self.languages():
+        for language in self.languages():
             self.see("hooks", "hooks.title")
             self.click("hooks.add")
             self.expect_fields(re.findall(r"^\| `(\w+)` \|", settings, re.M))
             # With deny, a server that does not answer would stop all clients.
-            self.expect_refusal("enable", name="cipher", url=url, request_timeout="1s")
+            self.expect_refusal("启用" if language == "zh" else "enable",
+                                name="cipher", url=url, request_timeout="1s")
             self.choose("dialog [name=failed_action]", "ignore")
             self.save({"queue_max": 77})
             self.expect_row("cipher", url)

@@ -103,13 +103,13 @@ function Editor({ of: rule, save }: { of?: DataRule; save: (change: Change) => P
         {mayChange() && <RuleTest sql={draft.sql} from={checked.from[0]} take={fixed ? undefined : (sql) => edit({ sql })} />}
       </div>
       <RuleActions actions={draft.actions} change={fixed ? undefined : (actions) => edit({ actions })} />
-      {error && <Failure error={error} />}
       {!fixed && (
-        <p class="saving">
+        <div class="saving">
+          {error && <Failure error={error} />}
           <button type="button" class="main" disabled={busy} onClick={submit}>{t("data_rule.save")}</button>{" "}
           {touched.length > 0 && (
             <><button type="button" onClick={discard}>{t("act.cancel")}</button> <Badge tone="warn">{t("data_rule.unsaved")}</Badge></>)}
-        </p>
+        </div>
       )}
       {touched.length > 0 && !busy && <Unsaved />}
     </>
