@@ -11,7 +11,7 @@ import type { Node } from "../types";
 
 type Part = Reply<"GET /trace/{name}/log">;
 
-const NAME_START = "page-";
+const NAME_START = "live-page-";
 
 /** A browser that has crashed has left its trace behind, which has ended since. */
 async function deleteAbandoned(): Promise<void> {

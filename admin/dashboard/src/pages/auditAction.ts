@@ -68,7 +68,7 @@ const commands: Record<string, Words> = {
   "device import": "import devices", "device add-credential": "create credential",
   "device delete-credential": "delete credential", "job require-approval": "change approval_rule",
   "config set": "change settings", "config reset": "undo settings",
-  "rules skip": "skip action", "user mfa": "set_mfa user", "backups start": "create backup",
+  "rules skip": "skip action", "user mfa": "set_mfa user", "tenant assign": "change mqtt_users", "backups start": "create backup",
   device: "device", "device-kind": "kind", "device-group": "group", shadow: "shadow", job: "job", file: "file",
   clients: "client", groups: "shared_group", retained: "retained", stream: "stream", ban: "ban", listeners: "listener",
   rules: "rule", validation: "validation", "dead-letters": "dead_letters", trace: "trace",
