@@ -375,11 +375,11 @@ MUTATIONS = [
           "property_id::server_reference,")]),
     Mutation(
         "mqtt5 3.2.2-7", "who has a bad identifier is refused and not closed",
-        [(LOGIN_RUNNER, "  return turn_away(x.cause, x.link);\n",
+        [(LOGIN_RUNNER, "  return turn_away(x.cause,\n",
           "  if (x.reason == reason_code::client_identifier_not_valid\n"
           "      && client_.version() == protocol_version::mqtt_5_0)\n"
           "    return login_.waits() ? progress{awaits_answer{}} : awaits_packet{};\n"
-          "  return turn_away(x.cause, x.link);\n"),
+          "  return turn_away(x.cause,\n"),
          ("actors/clients/connection/client_link.cpp",
           "  if (packet.reason == reason_code::success)\n", "")],
         ["mqtt5 3.1.3-8"]),
