@@ -349,15 +349,10 @@ void intake::add(const connectors::arrival& what,
      .message_expiry_interval = what.message_expiry_interval,
      .received_at = port_.now(),
      .origin = encode_origin(from)});
-  if (const auto refusal = port_.size_refusal(*message); !refusal.empty()) {
-    auto parts = message->parts(); // A dead letter is replicated too.
-    parts.payload = {};
-    parts.properties = {};
-    return letters.push_back(
-      give_up(protocol::message::make(parts),
-              (what.defect.empty() ? "" : what.defect + "; ") + refusal
-                + "; this dead letter lacks its payload and properties"));
-  }
+  // The other system forgets the message, so its dead letter is whole.
+  if (const auto refusal = port_.size_refusal(*message); !refusal.empty())
+    return letters.push_back(give_up(
+      message, (what.defect.empty() ? "" : what.defect + "; ") + refusal));
   if (!what.defect.empty())
     letters.push_back(give_up(message, what.defect));
   else if (wrong.empty())

@@ -138,11 +138,13 @@ class Traffic(Case):
         self.assertEqual(0, remote.publish_acked("firmware", b"source"))
         self.assert_takes(screen, b"source")
 
-        def reasons():
-            return sorted(letter["reason"] for queue in api.get("/dead_letters")["data"]
+        def letters():
+            return sorted((letter["reason"], letter["payload_bytes"])
+                          for queue in api.get("/dead_letters")["data"]
                           for letter in api.get(f"/dead_letters/{queue['queue']}")["data"])
-        eventually(lambda: len(reasons()) == 2, reasons)
-        for reason, size in zip(reasons(), (LARGEST + 1, LARGEST + 2)):
+        eventually(lambda: len(letters()) == 2, letters)
+        self.assertEqual(LARGEST + 1, letters()[0][1], "the source's message is kept whole")
+        for (reason, _), size in zip(letters(), (LARGEST + 1, LARGEST + 2)):
             self.assertIn(f"has {size} bytes, but a cluster carries at most {LARGEST}", reason)
 
 
