@@ -1,6 +1,7 @@
 // What a state store keeps and whom it tells, on a disk without faults.
 
 #include "storage/keys.hpp"
+#include "storage/log_progress.hpp"
 #include "storage/state_store.hpp"
 #include "tests/storage/support/faulty_env.hpp"
 #include "tests/storage/support/recorders.hpp"
@@ -57,6 +58,22 @@ BOOST_AUTO_TEST_CASE(a_new_store_is_empty) {
   const state_store state{options()};
   BOOST_TEST(!state.get(message, "a"));
   BOOST_TEST(scan(state, session, "").empty());
+}
+
+BOOST_AUTO_TEST_CASE(a_state_is_written_only_if_the_log_has_its_entries) {
+  for (const std::uint64_t written : {1U, 2U}) {
+    log_progress log;
+    auto how = options();
+    how.log = &log;
+    state_store state{how};
+    state.start([](std::uint16_t, std::uint64_t) {});
+    log.hold_state_for(log_ticket{2});
+    state.write(1, 1, {{message, "a", "ahead"}});
+    log.advance(written);
+    log.end();
+    state.stop();
+    BOOST_TEST(state.get(message, "a").has_value() == (written == 2));
+  }
 }
 
 BOOST_AUTO_TEST_CASE(rows_are_there_after_a_restart) {
