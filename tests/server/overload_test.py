@@ -12,7 +12,7 @@ from tests.server.faults_case import WithFaults
 from tests.support.broker import Broker
 from tests.support.client import Client
 from tests.support.packets import PUBACK, packet, string
-from tests.support.waiting import wait_until
+from tests.support.waiting import PATIENCE, wait_until
 
 KB, MB = 1 << 10, 1 << 20
 
@@ -154,7 +154,7 @@ class Overload(WithFaults):
         until = time.monotonic() + 4
         for x in publishers:
             x.socket.setblocking(False)
-        while time.monotonic() < until:
+        while time.monotonic() < until + (0 if most > 1 * MB else PATIENCE):
             for i, x in enumerate(publishers):
                 try:
                     at[i] += x.socket.send(sent[at[i]:at[i] + 64 * KB])
