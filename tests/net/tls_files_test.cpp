@@ -147,6 +147,7 @@ BOOST_AUTO_TEST_CASE(files_in_other_forms_are_named_with_their_conversion) {
     wide += {c, '\0'};
   how = all.server();
   how.certificate_file = all.files.write("wide.pem", wide);
+  how.key_file = all.files.write("wide.key", made.key);
   BOOST_TEST(error_of(how) == "no error");
   how.certificate_file = all.files.write("unmarked.pem", wide.substr(2));
   fails(how, "unmarked.pem", "line 1 has a zero byte");
