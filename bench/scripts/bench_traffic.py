@@ -169,22 +169,22 @@ class Deployment(contextlib.ExitStack):
         self.unbalanced: Nodes | None = None
         self.preload: dict[str, str] = {}  # for the environment of the nodes
         try:
-            disks = self.prepare_disks() if row.sync_delay_ms else None
+            if row.sync_delay_ms:
+                self.slow_down_disks(row.sync_delay_ms)
             self.target = self.start(programs, row, count)
-            if disks:
-                disks.delay_syncs(row.sync_delay_ms)
         except BaseException:
             self.close()
             raise
 
-    def prepare_disks(self) -> DiskFaults:
+    def slow_down_disks(self, delay_ms: int) -> None:
+        """Before the start, because Troupe remembers its quickest commit for 20 seconds."""
         if not os.path.exists(os.environ.get("TROUPE_TEST_FAULTS_LIBRARY", "")):
             raise RunFailed("TROUPE_TEST_FAULTS_LIBRARY does not name the library that slows "
                             "the disks; run ./dev bench disks")
         folder = self.enter_context(tempfile.TemporaryDirectory(prefix="troupe-bench-"))
         disks = self.enter_context(contextlib.closing(DiskFaults(pathlib.Path(folder) / "faults")))
+        disks.delay_syncs(delay_ms)
         self.preload = disks.env
-        return disks
 
     def start(self, programs: dict[str, typing.Any], row: Row, count: int) -> Target:
         if count == 1:
