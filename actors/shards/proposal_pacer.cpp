@@ -120,9 +120,12 @@ bool proposal_pacer::may_propose(std::uint16_t shard, proposal_urgency urgency,
         || waits_until(shard, end_of_deferral(state.deferred_since, now), now))
       return false;
   }
-  if (state.in_flight
-      && waits_until(
-        shard, state.proposed_at + times_.base(shard) / entries_per_base, now))
+  // Behind a slow commit, requests gather only as long as entries queue.
+  const auto distance = std::max(
+    times_.base(shard) / entries_per_base,
+    times_.is_slow(shard) ? std::min(times_.queueing(), batch_interval_)
+                          : std::chrono::nanoseconds{0});
+  if (state.in_flight && waits_until(shard, state.proposed_at + distance, now))
     return false;
   if (urgency == proposal_urgency::immediate || round_may_begin(now))
     return true;
@@ -132,11 +135,11 @@ bool proposal_pacer::may_propose(std::uint16_t shard, proposal_urgency urgency,
 }
 
 bool proposal_pacer::pipelines(std::uint16_t shard) const noexcept {
-  return 2 * times_.queueing() <= times_.base(shard);
+  return times_.is_slow(shard) || 2 * times_.queueing() <= times_.base(shard);
 }
 
 bool proposal_pacer::is_processor_bound(std::uint16_t shard) const noexcept {
-  return !times_.is_slow(shard) || !pipelines(shard);
+  return !times_.is_slow(shard) || 2 * times_.queueing() > times_.base(shard);
 }
 
 void proposal_pacer::committed(std::uint16_t shard, time_point proposed_at,

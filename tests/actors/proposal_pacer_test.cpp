@@ -128,7 +128,6 @@ BOOST_AUTO_TEST_CASE(a_long_round_trip_makes_a_pipeline_and_no_rounds) {
   BOOST_TEST((pacer.next_deadline() == start + 5ms));
   BOOST_TEST((pacer.take_due(start + 5ms) == shards{0}));
   BOOST_TEST(pacer.may_propose(0, awaited, start + 5ms));
-  BOOST_TEST(!loaded_pacer().pipelines(0));
 }
 
 BOOST_AUTO_TEST_CASE(a_slow_disk_is_not_taken_for_busy_processors) {
@@ -147,7 +146,20 @@ BOOST_AUTO_TEST_CASE(quick_commits_and_long_queues_are_processor_bound) {
   quick.committed(0, start - 300us, start);
   BOOST_TEST(quick.is_processor_bound(0));
   BOOST_TEST(pacer_with(4ms, 12ms).is_processor_bound(0));
-  BOOST_TEST(!pacer_with(4ms, 12ms).pipelines(0));
+  BOOST_TEST(quick.pipelines(0));
+  for (int i = 0; i < 100; ++i)
+    quick.committed(0, start - 2ms, start);
+  BOOST_TEST(!quick.pipelines(0));
+}
+
+BOOST_AUTO_TEST_CASE(busy_processors_gather_for_less_than_a_slow_commit) {
+  auto pacer = pacer_with(4ms, 12ms);
+  pacer.proposed(0, start);
+  pacer.end_round();
+  BOOST_TEST(pacer.pipelines(0));
+  BOOST_TEST(!pacer.may_propose(0, awaited, start + 1ms));
+  BOOST_TEST((pacer.next_deadline() == start + 2ms));
+  BOOST_TEST(pacer.may_propose(0, awaited, start + 2ms));
 }
 
 BOOST_AUTO_TEST_CASE(a_wildcard_subscription_reaches_all_shards_in_one_round) {
