@@ -25,7 +25,12 @@ INTRODUCTION = """\
 
 The defaults suit most loads. Before you change one of these [settings](configuration.md), see what
 it gains and costs. Each table runs one load with several values, and shows the median of the
-rounds. The nodes and the load generator share one machine. `./dev bench dials` writes this page."""
+rounds. The nodes and the load generator share one machine. `./dev bench dials` writes this page.
+
+The settings of `[actors]` are hot, except for `read_buffer` and `wheel_tick`. You can
+[change them for all nodes](../operating/configure.md#change-a-setting-for-all-nodes) under your own
+load, for example with `troupe ctl config set actors.flush message`. The other settings on this page
+need a restart, and the number of shards and the topic keys apply only to new data."""
 
 
 @dataclasses.dataclass(frozen=True)
