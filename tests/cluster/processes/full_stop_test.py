@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Real programs of earlier releases run a cluster that is too old for a rolling upgrade.
 
-TROUPE_EARLIER_PROGRAM names the release before the last one. TROUPE_PREVIOUS_PROGRAM names the
-last release, which is held at its previous cluster version, as if it was never finalized.
+TROUPE_PREVIOUS_PROGRAM names the last release, and TROUPE_EARLIER_PROGRAM the one before it.
+Without the latter, the last release is held at the version of that one.
 """
 
 import os
@@ -20,6 +20,7 @@ from tests.support.waiting import PATIENCE, eventually
 EARLIER_PROGRAM = os.environ.get("TROUPE_EARLIER_PROGRAM")
 SETTINGS = ("shards.count=4", "cluster.drain_wait=0s", TOLERATE_SLOW_DISKS, TOLERATE_STALLS)
 BOTH_WAYS = ("upgrade all nodes to 0.11, and run troupe ctl cluster finalize", "or stop all nodes")
+HELD_BACK = (f"cluster.max_version={OLD - 1}",)
 EXIT_STORAGE = 5
 
 
@@ -148,14 +149,25 @@ class Cases:
             self.check_messages(broker)
 
 
-@unittest.skipUnless(EARLIER_PROGRAM, "set TROUPE_EARLIER_PROGRAM to 0.10.0")
+@unittest.skipUnless(EARLIER_PROGRAM or PREVIOUS_PROGRAM, "set TROUPE_EARLIER_PROGRAM to 0.10.0")
 class EarlierRelease(Cases, unittest.TestCase):
-    program, old_settings = EARLIER_PROGRAM, ()
+    program = EARLIER_PROGRAM or PREVIOUS_PROGRAM
+    old_settings = () if EARLIER_PROGRAM else HELD_BACK
 
 
 @needs_old_data
 class NeverFinalized(Cases, unittest.TestCase):
-    program, old_settings = PREVIOUS_PROGRAM, (f"cluster.max_version={OLD - 1}",)
+    """The old nodes offer the oldest version of the new program, but have not made it active."""
+
+    program = PREVIOUS_PROGRAM
+
+    def begin(self, **shape) -> Cluster:
+        self.old_settings = HELD_BACK
+        cluster = super().begin(**shape)
+        cluster.end()
+        self.old_settings = ()
+        self.start_old(*cluster.nodes)
+        return cluster
 
 
 if __name__ == "__main__":
