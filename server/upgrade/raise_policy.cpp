@@ -36,8 +36,9 @@ std::string raise_policy::explain(std::span<const raise_peer> peers) const {
   if (earlier.empty())
     return state;
   return fmt::format("{}. An earlier program runs on {}. Either put the "
-                     "previous program back on this node, upgrade all nodes to "
-                     "{}, and run troupe ctl cluster finalize; or stop all "
+                     "previous program back on this node, run all nodes with "
+                     "{} and without cluster.max_version, and run troupe ctl "
+                     "cluster finalize; or stop all "
                      "nodes, and start them with this program",
                      state, fmt::join(earlier, ", "), base::last_release);
 }

@@ -371,6 +371,13 @@ class Reading(unittest.TestCase):
         with Api(self.broker) as anybody:
             anybody.get("/load_rebalance/availability_check")
 
+    def test_deleting_a_group_that_is_not_declared_fails(self):
+        self.api.post("/groups/h", {"topic": "w/#"}, 204)
+        self.api.delete("/groups/typo?topic=w/%23", 404)
+        self.assertIn("%23", self.api.delete("/groups/h?topic=w/", 404)["message"])
+        self.api.delete("/groups/h?topic=w/%23")
+        self.api.delete("/groups/h?topic=w/%23", 404)
+
     def test_parts_of_the_program_are_no_clients(self):
         """Such as who takes messages for programs without an MQTT client."""
         self.clients("a")

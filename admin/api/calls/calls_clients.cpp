@@ -411,10 +411,12 @@ api_result kick_client(api_server& api, const api_request& request) {
 }
 
 api_result disconnect_client(api_server& api, const api_request& request) {
-  return no_content(
+  const auto done =
     api.run(request, ops::disconnect_client{.id = request.parameter("clientid"),
-                                            .tenant = request.who.tenant}),
-    no_client);
+                                            .tenant = request.who.tenant});
+  if (!done && done.error().kind == base::error_kind::not_found)
+    return api_result::failure(404, no_client, "the client is not connected");
+  return no_content(done);
 }
 
 api_result kick_clients(api_server& api, const api_request& request) {

@@ -186,7 +186,15 @@ api_result delete_shared_group(api_server& api, const api_request& request) {
   const auto& filter = request.parameter("topic");
   if (!is_valid_group(name, filter))
     return invalid_group();
-  return no_content(api.run(request, ops::undeclare_group{name, filter}));
+  const auto deleted = api.run(request, ops::undeclare_group{name, filter});
+  if (deleted)
+    if (const auto* was = deleted->as_object().if_contains("was_declared");
+        was != nullptr && !was->as_bool())
+      return api_result::failure(
+        404, "NOT_FOUND",
+        "no group with this name and topic is declared; in a URL, write # as "
+        "%23 and + as %2B");
+  return no_content(deleted);
 }
 
 void fetch_from_group(api_server& api, api_request&& request,
@@ -308,6 +316,7 @@ constexpr api_outcome declared_outcomes[] = {
 constexpr api_outcome deleted_outcomes[] = {
   {204, "The group is not declared any more. Unless it has members, its "
         "messages are deleted"},
+  {404, "No such group is declared"},
   fetched[1]};
 
 constexpr api_call calls[] = {

@@ -19,7 +19,8 @@ from tests.support.waiting import PATIENCE, eventually
 
 EARLIER_PROGRAM = os.environ.get("TROUPE_EARLIER_PROGRAM")
 SETTINGS = ("shards.count=4", "cluster.drain_wait=0s", TOLERATE_SLOW_DISKS, TOLERATE_STALLS)
-BOTH_WAYS = ("upgrade all nodes to 0.11, and run troupe ctl cluster finalize", "or stop all nodes")
+BOTH_WAYS = ("run all nodes with 0.11 and without cluster.max_version, and run troupe ctl "
+             "cluster finalize", "or stop all nodes")
 HELD_BACK = (f"cluster.max_version={OLD - 1}",)
 EXIT_STORAGE = 5
 
