@@ -118,9 +118,9 @@ BOOST_AUTO_TEST_CASE(an_edge_takes_the_time_and_has_no_say_in_it) {
   const cluster_clock::time_point now{};
   cluster_clock clock{1, 0};
   clock.begin(now, {5'000, 0, std::nullopt});
-  clock.heard(2, {false, 2, 1'000, 0}, now);
+  clock.heard(2, {false, 1'000, 0}, now);
   BOOST_TEST((!clock.known() && !clock.tells(now)));
-  clock.heard(2, {true, 0, 1'000, 0}, now);
+  clock.heard(2, {true, 1'000, 0}, now);
   BOOST_TEST(clock.at(now) == 1'000);
 }
 

@@ -35,12 +35,6 @@ void lose_frames_for(three_nodes& all, std::uint32_t node) {
     [node](std::uint32_t, const letter& x) { return is_frame_for(node, x); });
 }
 
-troupe::cluster::members::replica_options small_windows() {
-  troupe::cluster::members::replica_options how;
-  how.feed_bytes = 8'000;
-  return how;
-}
-
 lines publish_numbers(three_nodes& all, const std::string& topic) {
   auto& publisher = all.connect(1, {.id = "numbers"});
   lines payloads;
