@@ -88,17 +88,6 @@ BOOST_FIXTURE_TEST_CASE(an_overtaken_message_is_copied_once, writing_session) {
   BOOST_TEST(!writer.write(parts(), false).has_value());
 }
 
-BOOST_FIXTURE_TEST_CASE(before_version_11_each_checkpoint_has_all_messages,
-                        writing_session) {
-  writer = {};
-  delivery.start(own("a"));
-  delivery.enqueue_accepted(own("b"));
-  write();
-  const auto written = write();
-  BOOST_TEST(topics_of(written.kept) == (texts{"a", "b"}), one_by_one);
-  BOOST_TEST(written.open.size() + written.still_unsent == 0U);
-}
-
 BOOST_FIXTURE_TEST_CASE(the_copies_of_one_position_are_adopted_together,
                         writing_session) {
   auto message = stored("a");

@@ -49,8 +49,7 @@ int main(int argc, char** argv) {
   report.settings = "shards.count = 16\n";
   write("report", letter_kind::report, encode(report));
   write("heartbeat", letter_kind::heartbeat, encode(heartbeat{{peer}, {peer}}));
-  write("time", letter_kind::time,
-        encode(cluster_clock::telling{true, 1, 2, 3}));
+  write("time", letter_kind::time, encode(cluster_clock::telling{true, 2, 3}));
   write("part", letter_kind::state,
         encode(state_part{7, 1, true, "start", {{0, "a", "1"}, {3, "b", ""}}}));
   write("answer", letter_kind::answer,
