@@ -112,6 +112,7 @@ class Traffic(Case):
         # A proposal, two appends and two feeds would be five.
         self.assertEqual(2, round((self.link_bytes() - before) / (count * size)))
 
+    @long_tier
     def test_the_api_a_rule_and_a_source_publish_nothing_larger(self):
         api = self.enterContext(Api(self.a, administrator(self.a)))
         screen = self.client(self.b, "screen")
@@ -193,6 +194,7 @@ class Settings(Case):
         self.assert_takes(newcomer, image)
         self.b.ask("config", "set", "mqtt.max_inflight", "7")
 
+    @long_tier
     def test_a_single_nodes_larger_setting_is_lowered_and_its_message_arrives(self):
         self.a.start("cluster.enable=false")
         self.a.wait_until_ready()
