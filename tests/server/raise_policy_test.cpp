@@ -79,7 +79,7 @@ BOOST_AUTO_TEST_CASE(both_ways_are_named_if_a_peer_runs_an_earlier_program) {
   BOOST_TEST(!waiting.contains("earlier program"));
   const auto refusing = policy.explain(peers{{"b", earlier}, {"c", earlier}});
   for (const auto* words :
-       {"runs on b, c.", "to 0.11", "cluster finalize", "stop all nodes"})
+       {"runs on b, c.", "with 0.11", "cluster finalize", "stop all nodes"})
     BOOST_TEST(refusing.contains(words), words);
 }
 
