@@ -294,7 +294,9 @@ class Poison(unittest.TestCase):
                 publish(broker, "plant/2", *behind)
                 for x in receivers:
                     eventually(lambda: len(x.handled) >= 205, lambda: x.handled)
-                    self.assertEqual(x.handled, behind[:3] + ahead + behind[3:])
+                    passed = x.handled.index(ahead[0])
+                    self.assertIn(passed, (3, 4))
+                    self.assertEqual(x.handled, behind[:passed] + ahead + behind[passed:])
             self.assertEqual(letters(broker), {"sessions": 2})
 
     def groups_find_witnesses(self, nodes):

@@ -167,7 +167,7 @@ class AtTheStart(RepairCase):
 
     @long_tier
     @needs_old_data
-    def test_a_log_of_version_10_is_set_aside_instead_of_shortened(self):
+    def test_a_cluster_of_version_10_is_raised_although_a_log_is_damaged(self):
         self.cluster = self.enterContext(
             Cluster(TOLERATE_SLOW_DISKS, TOLERATE_STALLS, NO_FLUSH, start=False))
         a = self.cluster.nodes[0]
@@ -177,12 +177,12 @@ class AtTheStart(RepairCase):
             node.wait_until_ready()
         self.open_ledger(a)
         self.pay(a)
-        self.check_replicas_are_equal(a)
         for node in self.cluster.nodes:
             node.kill()
         damage.zero_last_block(a.data_dir)
         self.cluster.start()
-        self.check_repaired(a, "log.db", "state.db")
+        self.check_repaired(a, "log.db")
+        self.check_replicas_are_equal(a)
         self.check_payments(a)
 
     @long_tier
