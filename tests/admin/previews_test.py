@@ -50,8 +50,8 @@ HARMLESS = {
     "It sets the data aside, and deletes none.": "site rejoin",
     "It tells its size itself, or another command does.": """
         cluster recover, job approve, job create, reload, site promote"""}
-#: The dashboard's dangerous dialogs that have numbers of their own.
-OWN_NUMBERS = ("approval.approve", "split.start", "sites.promote", "job.add_desired")
+#: The dashboard's dangerous dialogs that have numbers of their own, or drop only a form's edits.
+OWN_NUMBERS = ("approval.approve", "split.start", "sites.promote", "job.add_desired", "form.leave")
 
 
 def numbers(reply: Any) -> dict[str, object]:
