@@ -64,6 +64,7 @@ void node::close(open_listener& which) {
 
 std::vector<node::listening> node::listeners() const {
   std::vector<listening> all;
+  all.reserve(open_.size());
   for (const auto& x : open_)
     all.push_back({x.of.id(), x.of.kind == listener_kind::local
                                 ? x.of.bind
@@ -73,6 +74,7 @@ std::vector<node::listening> node::listeners() const {
 
 std::vector<node::known_listener> node::known_listeners() const {
   std::vector<known_listener> all;
+  all.reserve(known_.size());
   for (const auto& x : known_)
     all.push_back({x, {}, 0});
   for (auto& x : all)

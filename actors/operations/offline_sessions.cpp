@@ -32,6 +32,7 @@ base::error in_use() {
 /// Waits until every shard has applied what a reactor has sent so far.
 bool flush_shards(shared_state& node, std::size_t from) {
   std::vector<shard_proposal> barriers;
+  barriers.reserve(node.shard_count());
   for (std::size_t i = 0; i < node.shard_count(); ++i)
     barriers.push_back({from, static_cast<std::uint16_t>(i)});
   return propose_and_wait(node, std::move(barriers), commit_limit);

@@ -104,7 +104,7 @@ struct connection {
 
 int run(std::map<std::string, std::string> with) {
   const auto number = [&](const char* name, int otherwise) {
-    return with.contains(name) ? std::atoi(with[name].c_str()) : otherwise;
+    return with.contains(name) ? std::stoi(with[name]) : otherwise;
   };
   const int qos = number("qos", 1);
   const int bulk = number("bulk", 0);

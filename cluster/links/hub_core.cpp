@@ -83,6 +83,7 @@ void hub_core::stop() {
         one.dialing->cancel();
     }
   std::vector<std::shared_ptr<connection>> all;
+  all.reserve(connections_.size());
   for (const auto& [x, its] : connections_)
     all.push_back(its.its);
   for (const auto& x : all)
@@ -176,6 +177,7 @@ hub_core::entry& hub_core::begin(tcp::socket socket,
 void hub_core::tick() {
   const auto now = std::chrono::steady_clock::now();
   std::vector<std::shared_ptr<connection>> all;
+  all.reserve(connections_.size());
   for (const auto& [x, its] : connections_)
     all.push_back(its.its);
   for (const auto& x : all)

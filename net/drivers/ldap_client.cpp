@@ -107,7 +107,8 @@ public:
         != LDAP_SUCCESS)
       throw unavailable("libldap cannot start");
     link_.reset(made);
-    if (ldap_get_option(made, LDAP_OPT_SOCKBUF, &buffer) != LDAP_OPT_SUCCESS
+    if (ldap_get_option(made, LDAP_OPT_SOCKBUF, static_cast<void*>(&buffer))
+          != LDAP_OPT_SUCCESS
         || ber_sockbuf_add_io(buffer, &callbacks, LBER_SBIOD_LEVEL_PROVIDER,
                               this)
              != 0

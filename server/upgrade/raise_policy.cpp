@@ -25,7 +25,7 @@ bool raise_policy::may_open(std::span<const raise_peer> peers,
 
 std::string raise_policy::explain(std::span<const raise_peer> peers) const {
   assert(format_ < base::oldest_cluster_version);
-  const auto state = fmt::format(
+  auto state = fmt::format(
     "this node has data of cluster version {}, and serves once a majority of "
     "the nodes runs this program and has raised the data to version {}",
     format_, base::oldest_cluster_version);

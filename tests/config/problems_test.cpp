@@ -120,7 +120,8 @@ BOOST_AUTO_TEST_CASE(syntax_errors_have_line_and_column) {
   BOOST_TEST_REQUIRE(both.size() == 2U);
   BOOST_TEST(both[0].starts_with("t.toml:3:"), both[0]);
   BOOST_TEST(both[0].find("upgrade_qos") != std::string::npos, both[0]);
-  BOOST_TEST(problem_of(file("a = \"\xFF\"\n")).starts_with("t.toml: line 1 is not valid UTF-8"));
+  BOOST_TEST(problem_of(file("a = \"\xFF\"\n"))
+               .starts_with("t.toml: line 1 is not valid UTF-8"));
   // Where toml++ 3.3 has faults of its own.
   BOOST_TEST(problem_of(file("\n[%]\n")).starts_with("t.toml:2:"));
   BOOST_TEST(problem_of(file("\ncaf\u00e9 = 1\n")).starts_with("t.toml:2:"));

@@ -66,7 +66,7 @@ void shared_refusals::share(auth::locked whom, const auth::identity& who) {
   if (whom == auth::locked::address)
     lock(host, std::nullopt);
   else if (who.user_name)
-    lock(host, *who.user_name);
+    lock(host, who.user_name);
 }
 
 void shared_refusals::lock(const std::string& host,
@@ -93,7 +93,7 @@ bool shared_refusals::refuse(const auth::identity& who) const {
   if (!node_.clustered() || !who.user_name || who.user_name->empty())
     return false;
   const auto host = host_of(who);
-  return !host.empty() && is_locked(host, *who.user_name)
+  return !host.empty() && is_locked(host, who.user_name)
          && node_.admission.standing_of(who, node_.options.world.now())
               != auth::standing::proven
          && !node_.admission.knows(who);
@@ -113,7 +113,7 @@ void shared_refusals::failed(const auth::identity& who) {
     return;
   const auto host = host_of(who);
   if (!host.empty() && is_locked(host, std::nullopt))
-    lock(host, *who.user_name);
+    lock(host, who.user_name);
 }
 
 } // namespace troupe::actors

@@ -23,6 +23,7 @@ public:
   const char* name() const override { return "listener"; }
   const std::error_code& error() const noexcept { return error_; }
   /// With the port that the kernel chose, if none was given.
+  // NOLINTNEXTLINE(bugprone-derived-method-shadowing-base-method)
   net::endpoint address() const { return net::endpoint::local_of(fd_); }
 
 private:

@@ -114,7 +114,8 @@ public:
 
 private:
   void count(std::size_t bytes, const data_place& at) {
-    if ((bytes_ += bytes) > memory_max)
+    bytes_ += bytes;
+    if (bytes_ > memory_max)
       at.refuse("has too many values");
   }
 
