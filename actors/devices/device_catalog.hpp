@@ -4,6 +4,7 @@
 #include "base/result.hpp"
 #include "devices/group_tree.hpp"
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <mutex>

@@ -36,7 +36,8 @@ shard::entry_ptr entry_of(const settings& wanted) {
   entry->at = clock_type::now();
   for (unsigned i = 0; i < wanted.messages; ++i) {
     protocol::message_options made;
-    made.topic = "troupe-bench/durable/" + std::to_string(i);
+    const auto topic = "troupe-bench/durable/" + std::to_string(i);
+    made.topic = topic;
     made.payload = {reinterpret_cast<const std::uint8_t*>(bytes.data()),
                     bytes.size()};
     made.received_at = entry->at;
