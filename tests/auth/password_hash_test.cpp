@@ -99,7 +99,8 @@ constexpr std::array makable{
 /// What a program prints; empty if it fails.
 std::string output_of(const std::string& command) {
   std::string made;
-  auto* const from = ::popen(command.c_str(), "r"); // NOLINT(cert-env33-c)
+  // NOLINTNEXTLINE(bugprone-command-processor)
+  auto* const from = ::popen(command.c_str(), "r");
   BOOST_REQUIRE(from != nullptr);
   std::array<char, 256> part{};
   while (std::fgets(part.data(), part.size(), from) != nullptr)

@@ -317,6 +317,7 @@ BOOST_AUTO_TEST_CASE(a_checkpoint_while_running_holds_what_was_told) {
 BOOST_AUTO_TEST_CASE(memory_and_rows_are_known) {
   state_store state{options()};
   std::vector<row> all;
+  all.reserve(10'000);
   for (std::uint32_t n = 0; n < 10'000; ++n)
     all.push_back({message, key_of(n), std::string(100, 'x')});
   state.write(1, 1, std::move(all));

@@ -404,6 +404,7 @@ bool raft_node::write() {
   bool worked = false;
   if (shape_.broken == broken_rule::conflicting_suffix_goes) {
     std::vector<std::vector<std::string>> before;
+    before.reserve(simulated_shards);
     for (std::uint16_t shard = 0; shard < simulated_shards; ++shard)
       before.push_back(stored(shard));
     worked = store_->step();

@@ -112,7 +112,7 @@ void replica::stop() {
 void replica::cut_power() {
   disk_.cut_power();
   stop();
-  std::mt19937 torn{0};
+  std::mt19937 torn{0}; // NOLINT(bugprone-random-generator-seed)
   disk_.restore_power(torn);
 }
 
