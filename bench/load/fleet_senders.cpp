@@ -38,7 +38,6 @@ fleet_senders::fleet_senders(const options& o, const fleet_schedule& schedule,
     senders_(clients_.size()),
     filling_(filling_places + sending_.payload) {
   has_finished = clients_.empty();
-  // NOLINTNEXTLINE(bugprone-random-generator-seed): each run sends the same.
   std::minstd_rand random;
   for (auto& byte : filling_)
     byte = static_cast<std::uint8_t>(random() >> 8);

@@ -112,7 +112,7 @@ void replica::stop() {
 void replica::cut_power() {
   disk_.cut_power();
   stop();
-  std::mt19937 torn{0}; // NOLINT(bugprone-random-generator-seed)
+  std::mt19937 torn{0};
   disk_.restore_power(torn);
 }
 
