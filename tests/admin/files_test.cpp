@@ -79,7 +79,7 @@ BOOST_AUTO_TEST_CASE(a_name_needs_no_escaping_in_json) {
   BOOST_TEST(devices::is_file_name("ATM_2.4-rc1.bin"));
   BOOST_TEST(devices::is_file_name(std::string(128, 'a')));
   BOOST_TEST(!devices::is_file_name(std::string(129, 'a')));
-  for (const auto* name :
+  for (const auto* name : // NOLINTNEXTLINE(misc-misleading-bidirectional)
        {"", "..", ".a", "a/b", "a b", "a\"", "a}", "a\r\n", "a\xE8", "a\u202E"})
     BOOST_TEST(!devices::is_file_name(name), name);
 }
