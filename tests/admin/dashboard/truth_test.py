@@ -39,7 +39,7 @@ class Truth(DevicePages):
     def text(self, key: str, **values: object) -> str:
         return str(self.texts[key].format(**values))
 
-    def client(self, name: str, port: int = 0, **options: Any) -> Client:
+    def client(self, name: str, port: int | None = None, **options: Any) -> Client:
         client: Client = self.enterContext(Client(port or self.broker.port))
         client.connect(name, **options)
         return client
