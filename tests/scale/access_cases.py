@@ -31,7 +31,7 @@ def mqtt_users(x: Caller) -> None:
     x.put(f"{DATABASE}/users/ann", {"is_superuser": True})
     x.get_each(f"{DATABASE}/users", f"{DATABASE}/users/ann")
     for guess in ("first", "second"):
-        x.client(user="bob", password=guess, code=WRONG_PASSWORD)
+        x.client(user="bob", password=x.unique(guess), code=WRONG_PASSWORD)
     x.ctl("ban unlock 127.0.0.1 --user bob")
     x.ctl("tenant assign @head-office --user ann")
     x.delete(f"{DATABASE}/users/ann")

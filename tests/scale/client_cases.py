@@ -51,7 +51,8 @@ def single_clients(x: Caller) -> None:
     for name in (x.stored_device(), x.connected_device()):
         x.api.post("/publish", {"topic": f"cmd/{name}", "payload": "x", "qos": 1})
         x.get_each(*(f"/clients/{name}{part}" for part in (
-            "", "/subscriptions", "/mqueue_messages", "/inflight_messages", "/refusals")))
+            "", "/subscriptions", "/mqueue_messages", "/inflight_messages", "/refusals",
+            "/denials")))
         x.ctl(f"clients show {name}")
     client = f"/clients/{name}"
     x.post(f"{client}/subscribe", {"topic": f"site/+/cmd/{name}", "qos": 1})
@@ -62,6 +63,7 @@ def single_clients(x: Caller) -> None:
     x.ctl_each(f"clients subscribe {name} extra", f"clients unsubscribe {name} extra",
                f"clients kick {name}", f"clients disconnect {x.stored_device()} --discard")
     x.delete(f"/clients/{x.stored_device()}")
+    x.post(f"/clients/{x.connected_device()}/disconnect")
     x.post("/clients/kickout/bulk", [x.stored_device(), x.connected_device()])
 
 
@@ -139,6 +141,8 @@ def shared_groups(x: Caller) -> None:
     x.get("/groups?limit=10")
     assert x.get(f"/subscriptions?share_group={group}")["data"]
     x.ctl_each(f"groups settle {ids[2]}", "groups list", f"groups delete {group} work/#")
+    x.post(f"/groups/{group}", {"topic": "idle"})
+    x.delete(f"/groups/{group}?topic=idle")
 
 
 def streams(x: Caller) -> None:
