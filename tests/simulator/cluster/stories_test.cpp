@@ -44,12 +44,14 @@ void somebody_subscribes(stage& on) {
     return of.members.front().subscriptions.front().granted != not_yet;
   };
   // A SUBSCRIBE first waits for the node to catch up with the topic's shard.
-  // A stalled log lets the link fail after that, but before the commit.
+  // Two stalled logs let the link fail after that, but before the commit.
   const bool has_caught_up = on.chance(70);
-  if (has_caught_up)
+  if (has_caught_up) {
     on.stall_log(here, 50ms);
-  else
+    on.stall_log(left, 50ms);
+  } else {
     part();
+  }
   reader.subscribe(on.chance(50) ? topic : "t/+", qos::at_least_once,
                    retain_handling::do_not_send);
   if (has_caught_up) {
