@@ -47,8 +47,7 @@ double cpu_of(int pid) {
   text.erase(0, text.rfind(')') + 2);
   unsigned long long user = 0;
   unsigned long long system = 0;
-  // NOLINTNEXTLINE(bugprone-unchecked-string-to-number-conversion): the
-  // kernel's
+  // NOLINTNEXTLINE(bugprone-unchecked-string-to-number-conversion)
   std::sscanf(text.c_str(),
               "%*c %*d %*d %*d %*d %*d %*u %*u %*u %*u %*u %llu %llu", &user,
               &system);

@@ -357,7 +357,7 @@ BOOST_AUTO_TEST_CASE(a_key_file_is_read_as_people_save_it) {
   BOOST_TEST((all[0].role == api_role::publisher));
   BOOST_TEST((all[1].role == api_role::administrator));
   BOOST_TEST(all[2].digest == digest_of("eye", "s3"));
-  read_key_file("x\n:y\nk:s:root\nk:\na:b\na:c\n\xFF:x", "keys", problems);
+  read_key_file("x\n:y\nk:s:root\nk:\na:b\na:c\n\x01:x", "keys", problems);
   BOOST_TEST_REQUIRE(problems.size() == 6U);
   BOOST_TEST(problems[0] == "keys:1: expected key:secret or key:secret:role");
   BOOST_TEST(problems[2].starts_with("keys:3: the role has to be "));
