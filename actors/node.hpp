@@ -176,6 +176,13 @@ public:
       std::uint64_t cache_bytes = 0; ///< memtables, too
       std::uint64_t rows_examined_for_log = 0;
       std::uint64_t rows_examined_beside_log = 0;
+      std::uint64_t flushes = 0; ///< These are `storage::background_work`.
+      std::uint64_t flushed_bytes = 0;
+      std::uint64_t compactions = 0;
+      std::uint64_t compaction_read_bytes = 0;
+      std::uint64_t compaction_written_bytes = 0;
+      std::uint64_t stalls = 0;
+      std::uint64_t stall_nanoseconds = 0;
     } storage;
   };
   numbers count_all();

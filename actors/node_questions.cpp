@@ -77,6 +77,7 @@ node::numbers node::count_all() {
   if (storage_) {
     const auto log = storage_->log().counters();
     const auto state = storage_->state().counters();
+    const auto work = storage_->state().work();
     all.storage = {
       .log_groups = log.groups,
       .log_entries = log.entries,
@@ -101,7 +102,14 @@ node::numbers node::count_all() {
       .wildcard_filter_bytes = shared_->index.wildcard_durable().memory(),
       .cache_bytes = storage_->cache_bytes(),
       .rows_examined_for_log = storage_->rows_examined_for_log(),
-      .rows_examined_beside_log = storage_->rows_examined_beside_log()};
+      .rows_examined_beside_log = storage_->rows_examined_beside_log(),
+      .flushes = work.flushes,
+      .flushed_bytes = work.flushed_bytes,
+      .compactions = work.compactions,
+      .compaction_read_bytes = work.compaction_read_bytes,
+      .compaction_written_bytes = work.compaction_written_bytes,
+      .stalls = work.stalls,
+      .stall_nanoseconds = work.stall_ns};
   }
   return all;
 }

@@ -12,7 +12,7 @@ troupe_batch(troupe_storage data_format.cpp error.cpp log_store.cpp log_files.cp
   manifest_seal.cpp member_data.cpp database.cpp reader.cpp row_files.cpp
   disk_probe.cpp space_guard.cpp wal_pages.cpp wal_tail.cpp file_scrub.cpp
   readable_rows.cpp)
-troupe_batch(troupe_storage state_store.cpp state_writer.cpp encryption/conversion.cpp
+troupe_batch(troupe_storage state_store.cpp state_writer.cpp work_meter.cpp encryption/conversion.cpp
   encryption/directory_keys.cpp encryption/encrypted_env.cpp encryption/file_header.cpp
   encryption/key_ring.cpp encryption/stream_file.cpp encryption/torn_logs.cpp
   encryption/cipher.cpp compactor.cpp space_reclaimer.cpp log_salvage.cpp)

@@ -1,5 +1,5 @@
 #pragma once
-// The disk space of a database, for metrics.
+// The disk space, memory and background work of a database, for metrics.
 
 #include <cstdint>
 
@@ -18,6 +18,17 @@ struct disk_usage {
 struct memory_usage {
   std::uint64_t memtables = 0; ///< rows that are not in a sorted file yet
   std::uint64_t cache = 0;     ///< blocks, indexes and filters of files
+};
+
+/// What RocksDB's own threads have done since a database was opened.
+struct background_work {
+  std::uint64_t flushes = 0; ///< Each family counts by itself.
+  std::uint64_t flushed_bytes = 0;
+  std::uint64_t compactions = 0;
+  std::uint64_t compaction_read_bytes = 0;
+  std::uint64_t compaction_written_bytes = 0;
+  std::uint64_t stalls = 0;   ///< times that writes began to wait for them
+  std::uint64_t stall_ns = 0; ///< includes a stall that still lasts
 };
 
 } // namespace troupe::storage

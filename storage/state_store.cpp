@@ -4,6 +4,7 @@
 #include "storage/database.hpp"
 #include "storage/keys.hpp"
 #include "storage/state_writer.hpp"
+#include "storage/work_meter.hpp"
 
 #include <rocksdb/cache.h>
 #include <rocksdb/convenience.h>
@@ -24,8 +25,10 @@ namespace {
 constexpr std::size_t kib = std::size_t{1} << 10;
 constexpr std::size_t mib = std::size_t{1} << 20;
 
-rocksdb::DBOptions options_of(const state_store_options& given) {
+rocksdb::DBOptions options_of(const state_store_options& given,
+                              std::shared_ptr<work_meter> meter) {
   auto options = common_options(given.env);
+  options.listeners.push_back(std::move(meter));
   // Nobody was told of what is beyond a torn record: it is applied again, from
   // the log.
   options.wal_recovery_mode = rocksdb::WALRecoveryMode::kPointInTimeRecovery;
@@ -139,7 +142,8 @@ bool flush_through(state_writer& writer, database& db,
 struct state_store::impl {
   explicit impl(state_store_options given)
     : options(std::move(given)),
-      db(options.directory, "state", options_of(options), families_of(options)),
+      db(options.directory, "state", options_of(options, meter),
+         families_of(options)),
       writer(options, db) {
     // The count depends on RocksDB's threads, and a simulation must repeat.
     if (!options.how.stepped)
@@ -147,6 +151,7 @@ struct state_store::impl {
   }
 
   const state_store_options options;
+  const std::shared_ptr<work_meter> meter = std::make_shared<work_meter>();
   database db;
   state_writer writer;
   std::mutex compacting; ///< is held while a `compactor` exists
@@ -293,6 +298,8 @@ std::string state_store::damage() const { return impl_->db.damage(); }
 state_counters state_store::counters() const noexcept {
   return impl_->writer.counters();
 }
+
+background_work state_store::work() const { return impl_->meter->total(); }
 
 disk_usage state_store::disk() const { return impl_->db.disk(); }
 

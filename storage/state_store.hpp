@@ -224,6 +224,7 @@ public:
   state_backlog backlog() const noexcept;   ///< any thread
   disk_usage disk() const;                  ///< any thread, lists the directory
   memory_usage memory() const;              ///< any thread but reactors
+  background_work work() const;             ///< any thread but reactors
   /// Rows of a family, roughly. Any thread but reactors.
   std::uint64_t estimated_rows(std::uint8_t family) const;
   /// Bytes that the rows from key `from` up to `to` take, roughly and as they

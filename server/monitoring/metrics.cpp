@@ -53,7 +53,7 @@ public:
                     }});
   }
 
-  void of_node(std::string_view name, std::int64_t numbers::*member,
+  void of_node(std::string_view name, std::int64_t numbers::* member,
                std::string_view help) {
     add("troupe_" + std::string{name} + "_count", metric_type::gauge, help,
         [member](const observation& of) { return of.node.*member; });
@@ -62,7 +62,7 @@ public:
   /// @param divide_by  1e9 for what is kept in nanoseconds.
   template <class T>
   void of_reactors(std::string_view name, metric_type type,
-                   T of_reactor::*member, std::string_view help,
+                   T of_reactor::* member, std::string_view help,
                    double divide_by = 1) {
     rows.push_back(
       {"troupe_reactor_" + std::string{name}, type, std::string{help},
@@ -76,7 +76,7 @@ public:
 
   /// Of each kind of actor on each reactor.
   void of_kinds(std::string_view name, metric_type type,
-                std::uint64_t of_kind::*member, std::string_view help,
+                std::uint64_t of_kind::* member, std::string_view help,
                 double divide_by = 1) {
     rows.push_back(
       {"troupe_actor_" + std::string{name}, type, std::string{help},
@@ -244,7 +244,7 @@ void add_hops(metric_table& to) {
 
 void add_waiting(metric_table& to) {
   using waiting = actors::node::waiting;
-  const auto add = [&](std::string_view name, std::uint64_t waiting::*member,
+  const auto add = [&](std::string_view name, std::uint64_t waiting::* member,
                        std::string_view help) {
     to.add("troupe_waiting_" + std::string{name}, metric_type::gauge, help,
            [=](const observation& of) { return of.waiting.*member; });
@@ -304,7 +304,7 @@ void add_cluster(metric_table& to) {
   };
   const auto counted =
     [&](std::string_view name, metric_type type,
-        std::uint64_t cluster::members::member_counters::*member,
+        std::uint64_t cluster::members::member_counters::* member,
         std::string_view help) {
       add(name, type, help,
           [member](const view& x) { return x.counters.*member; });
@@ -466,13 +466,40 @@ void add_cluster(metric_table& to) {
            [](const lane& x) { return x.messages_dropped; });
 }
 
+void add_compactions(metric_table& to) {
+  using of_storage = numbers::of_storage;
+  const auto add = [&](std::string_view name,
+                       std::uint64_t of_storage::* member,
+                       std::string_view help, double divide_by = 1) {
+    to.add("troupe_storage_" + std::string{name}, metric_type::counter, help,
+           [=](const observation& of) {
+             return static_cast<double>(of.node.storage.*member) / divide_by;
+           });
+  };
+  add("flushes_total", &of_storage::flushes,
+      "Sorted files that the state database has written from its memtables");
+  add("flushed_bytes_total", &of_storage::flushed_bytes,
+      "Bytes that the flushes of the state database have written");
+  add("compactions_total", &of_storage::compactions,
+      "Compactions of the state database");
+  add("compaction_read_bytes_total", &of_storage::compaction_read_bytes,
+      "Bytes that the compactions of the state database have read");
+  add("compaction_written_bytes_total", &of_storage::compaction_written_bytes,
+      "Bytes that the compactions of the state database have written");
+  add("stalls_total", &of_storage::stalls,
+      "Times that the state database slowed or stopped writes, because its "
+      "flushes or compactions were behind");
+  add("stall_seconds_total", &of_storage::stall_nanoseconds,
+      "Total time in which the state database slowed or stopped writes", 1e9);
+}
+
 void add_storage(metric_table& to) {
   constexpr auto counter = metric_type::counter;
   constexpr auto gauge = metric_type::gauge;
   using of_storage = numbers::of_storage;
   const auto add = [&](std::string_view name, metric_type type,
-                       std::uint64_t of_storage::*member, std::string_view help,
-                       double divide_by = 1) {
+                       std::uint64_t of_storage::* member,
+                       std::string_view help, double divide_by = 1) {
     to.add("troupe_storage_" + std::string{name}, type, help,
            [=](const observation& of) {
              return static_cast<double>(of.node.storage.*member) / divide_by;
@@ -616,6 +643,7 @@ const std::vector<metric>& all_metrics() {
     add_hops(all);
     add_waiting(all);
     add_storage(all);
+    add_compactions(all);
     add_backup_metrics(all.rows);
     add_upgrade_metrics(all.rows);
     add_site_metrics(all.rows);
