@@ -110,6 +110,13 @@ void add_idle(CLI::App& app, options& o) {
                "The sessions outlive their connections; stored sessions with "
                "the same --client-prefix are resumed");
   at->add_flag("--will", o.will, "Each client has a Will on site/ID/lost");
+  auto* stride =
+    at->add_option("--stride", o.stride,
+                   "The clients are PREFIX-NUMBER, with eight digits and this "
+                   "step, and each has the topic prefix and its ID as a topic")
+      ->check(CLI::PositiveNumber);
+  at->add_option("--first", o.first, "The first of these numbers")
+    ->needs(stride);
   add_input_end(*at, o);
   at->add_flag("--rates-on-input", o.rates_on_input,
                "Each line of the standard input is a rate, which gets its own "
@@ -158,6 +165,8 @@ void check(const options& o) {
   if (o.threads > 1 && (o.on_input || o.rates_on_input))
     throw CLI::ValidationError{"--threads",
                                "the standard input is read by one thread"};
+  if (o.threads > 1 && o.stride != 0)
+    throw CLI::ValidationError{"--stride", "needs one thread"};
   if (o.what == mode::idle && o.on_input && o.rate <= 0)
     throw CLI::ValidationError{"--until-input-ends", "needs a --rate above 0"};
   if (o.own_file_tables && o.threads == 1)

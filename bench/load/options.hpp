@@ -82,6 +82,8 @@ struct options {
   unsigned messages = 100; ///< resume: per session; retained: all in all
   bool durable = false;    ///< connect, idle; pairs: the subscribers
   bool will = false;       ///< idle: each client has a Will
+  unsigned stride = 0;     ///< idle: between the numbers of registered devices
+  unsigned first = 0;      ///< idle: the first of these numbers
   bool check = true;       ///< durable, resume: the subscribers return
   bool wildcard = false;   ///< sessions: the filters end with `/#`
   unsigned readers = 10;   ///< broadcast: sessions that return

@@ -35,6 +35,8 @@ std::string stream_worker::topic(std::uint32_t stream_number) const {
   case mode::shared:
     return options_.topic_prefix + "shared/" + text;
   case mode::idle:
+    if (options_.stride != 0)
+      return options_.topic_prefix + client_id(stream_number);
     return options_.topic_prefix + "idle/" + text;
   default:
     if (options_.topic_per_client) // the publishers come after the subscribers

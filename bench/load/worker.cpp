@@ -7,6 +7,7 @@
 #include <cerrno>
 #include <cstdlib>
 #include <cstring>
+#include <format>
 #include <sched.h>
 
 namespace troupe::bench {
@@ -128,6 +129,9 @@ client& worker::add_client() {
 }
 
 std::string worker::client_id(std::uint32_t index) const {
+  if (options_.stride != 0)
+    return std::format("{}-{:08}", options_.client_prefix,
+                       options_.first + index * options_.stride);
   return options_.client_prefix + '-' + std::to_string(number_) + '-'
          + std::to_string(index);
 }

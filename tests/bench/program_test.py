@@ -134,6 +134,15 @@ class EveryModeTest(unittest.TestCase):
         self.check_load(found)
         self.assertAlmostEqual(found["whole_run"]["published"], 500, delta=1)
 
+    def test_idle_clients_can_be_every_tenth_device_of_a_fleet(self):
+        with Client(self.broker.port).connect("watcher") as watcher:
+            watcher.subscribe("cmd/atm-00000037")
+            found = self.run_clean("idle", "-n", 4, "--settle", 0, "--rate", 100, "--first", 7,
+                                   "--stride", 10, "--client-prefix", "atm",
+                                   "--topic-prefix", "cmd/")
+            self.check_load(found)
+            watcher.take(1)
+
     def test_filters(self):
         found = self.run_clean("filters", "-n", 5000, "--clients", 20,
                                "--settle", 0)
