@@ -31,6 +31,9 @@ struct Reply {
   rows @4 :List(Row);
   nextKey @5 :Data;
   checksum @6 :UInt64;
+  compressedRows @7 :Data;
+  # From cluster version 13 on, in place of `rows`: a Zstandard frame of at most
+  # 4 MiB of content, which is a Reply that has only rows.
 
   struct Row {
     key @0 :Data;

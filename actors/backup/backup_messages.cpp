@@ -1,8 +1,11 @@
 #include "actors/backup/backup_messages.hpp"
 
 #include "actors/backup/backup.capnp.h"
+#include "base/compression.hpp"
 #include "protocol/hash.hpp"
 #include "shard/wire_records.hpp"
+
+#include <utility>
 
 namespace troupe::actors {
 
@@ -23,6 +26,21 @@ std::uint64_t backup_checksum(const backup_reply& reply) noexcept {
   return sum;
 }
 
+void compress_rows(backup_reply& reply) {
+  backup_reply inner{.rows = std::exchange(reply.rows, {})};
+  reply.compressed_rows = base::compress(encode_backup_reply(inner));
+  if (reply.compressed_rows.empty())
+    reply.rows = std::move(inner.rows);
+}
+
+void decompress_rows(backup_reply& reply) try {
+  if (const auto plain =
+        base::decompress(std::exchange(reply.compressed_rows, {})))
+    reply.rows = decode_backup_reply(shard::bytes_of(*plain)).rows;
+} catch (const shard::record_error&) {
+  reply.rows.clear();
+}
+
 std::string encode_backup_request(const backup_request& request) {
   shard::flat_builder built{backup_spare_words
                             + shard::data_words(request.first_key.size())};
@@ -39,6 +57,7 @@ std::string encode_backup_request(const backup_request& request) {
 std::string encode_backup_reply(const backup_reply& reply) {
   auto words = backup_spare_words + shard::data_words(reply.error.size())
                + shard::data_words(reply.next_key.size())
+               + shard::data_words(reply.compressed_rows.size())
                + shard::list_words<backup_wire::Reply::Row>(reply.rows);
   for (const auto& row : reply.rows)
     words +=
@@ -56,6 +75,8 @@ std::string encode_backup_reply(const backup_reply& reply) {
   }
   root.setNextKey(as_backup_data(reply.next_key));
   root.setChecksum(reply.checksum);
+  if (!reply.compressed_rows.empty())
+    root.setCompressedRows(as_backup_data(reply.compressed_rows));
   return built.take();
 }
 
@@ -94,6 +115,7 @@ backup_reply decode_backup_reply(std::span<const std::uint8_t> bytes) {
                               std::string{shard::chars_of(row.getValue())}});
       reply.next_key = shard::chars_of(from.getNextKey());
       reply.checksum = from.getChecksum();
+      reply.compressed_rows = shard::chars_of(from.getCompressedRows());
       return reply;
     });
 }

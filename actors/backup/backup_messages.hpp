@@ -45,7 +45,13 @@ struct backup_reply {
   std::vector<backup_row> rows{};
   std::string next_key{};     ///< empty: the family has no further row
   std::uint64_t checksum = 0; ///< see `backup_checksum`
+  std::string compressed_rows{}; ///< in place of `rows`, unless it is empty
 };
+
+/// Leaves the rows as they are if they are too large or would not shrink.
+void compress_rows(backup_reply& reply);
+/// Malformed rows are dropped, so that the checksum does not match.
+void decompress_rows(backup_reply& reply);
 
 /// The checksum of a reply's `rows` and `next_key`.
 std::uint64_t backup_checksum(const backup_reply& reply) noexcept;

@@ -84,6 +84,9 @@ struct SnapshotPart {
   last @2 :Bool;
   start @3 :Data;      # a LogStart record of shard/log.capnp, as it is stored
   rows @4 :List(Row);  # by family, then by key
+  compressedRows @5 :Data;
+  # From cluster version 13 on, in place of `rows`: a Zstandard frame of at most
+  # 4 MiB of content, which is a SnapshotPart that has only rows.
 
   struct Row {
     family @0 :UInt8;

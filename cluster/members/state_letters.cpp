@@ -1,7 +1,10 @@
 #include "cluster/members/state_letters.hpp"
 
+#include "base/compression.hpp"
 #include "cluster/members/peer.capnp.h"
 #include "cluster/members/peer_wire.hpp"
+
+#include <utility>
 
 namespace troupe::cluster::members {
 
@@ -12,6 +15,8 @@ void write_part(wire::SnapshotPart::Builder out, const state_part& part) {
   out.setNumber(part.number);
   out.setLast(part.last);
   out.setStart(wire::as_data(part.start));
+  if (!part.compressed_rows.empty())
+    out.setCompressedRows(wire::as_data(part.compressed_rows));
   auto rows = out.initRows(static_cast<unsigned>(part.rows.size()));
   for (unsigned i = 0; i < rows.size(); ++i) {
     auto row = rows[i];
@@ -27,6 +32,7 @@ state_part read_part(wire::SnapshotPart::Reader in) {
   part.number = in.getNumber();
   part.last = in.getLast();
   part.start = wire::view_of(in.getStart());
+  part.compressed_rows = wire::view_of(in.getCompressedRows());
   const auto rows = in.getRows();
   part.rows.reserve(rows.size());
   for (const auto row : rows)
@@ -53,7 +59,7 @@ state_answer read_answer(wire::SnapshotAnswer::Reader in) {
 
 std::string encode(const state_part& x) {
   constexpr std::size_t row_overhead = 40; // a `Row`, and padding
-  auto bytes = x.start.size();
+  auto bytes = x.start.size() + x.compressed_rows.size();
   for (const auto& row : x.rows)
     bytes += row.key.size() + row.value.size() + row_overhead;
   return wire::build<wire::SnapshotPart>(
@@ -62,6 +68,25 @@ std::string encode(const state_part& x) {
 
 state_part decode_part(protocol::bytes_view in) {
   return wire::parse<wire::SnapshotPart>(in, "snapshot part", read_part);
+}
+
+void compress_rows(state_part& x) {
+  state_part inner;
+  inner.rows = std::exchange(x.rows, {});
+  x.compressed_rows = base::compress(encode(inner));
+  if (x.compressed_rows.empty())
+    x.rows = std::move(inner.rows);
+}
+
+void decompress_rows(state_part& x) {
+  if (x.compressed_rows.empty())
+    return;
+  const auto plain = base::decompress(std::exchange(x.compressed_rows, {}));
+  if (!plain)
+    throw shard::record_error{"the rows of a snapshot cannot be decompressed"};
+  x.rows = decode_part({reinterpret_cast<const std::uint8_t*>(plain->data()),
+                        plain->size()})
+             .rows;
 }
 
 std::string encode(const state_answer& x) {

@@ -30,7 +30,12 @@ struct state_part {
   bool last = false;
   std::string start; ///< `encode_log_start` of that index
   std::vector<state_row> rows;
+  std::string compressed_rows{}; ///< in place of `rows`, unless it is empty
 };
+/// Leaves the rows as they are if they are too large or would not shrink.
+void compress_rows(state_part& x);
+/// @throws cluster::record_error
+void decompress_rows(state_part& x);
 std::string encode(const state_part& x);
 /// @throws cluster::record_error
 state_part decode_part(protocol::bytes_view in);

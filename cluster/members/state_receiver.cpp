@@ -8,6 +8,7 @@
 #include "storage/keys.hpp"
 
 #include <algorithm>
+#include <exception>
 #include <utility>
 
 namespace troupe::cluster::members {
@@ -53,7 +54,36 @@ std::string encode_missed_cut() {
 
 } // namespace
 
-void state_receiver::take(node_id from, const state_part& x) {
+void state_receiver::take(node_id from, state_part x) {
+  if (x.compressed_rows.empty() && decompressing_ == 0)
+    return take_rows(from, x);
+  ++decompressing_;
+  at_.disk.run_later([this, from, part = std::move(x), on = &at_.on,
+                      alive = std::weak_ptr{alive_}]() mutable {
+    std::exception_ptr failure;
+    try {
+      decompress_rows(part);
+    } catch (const shard::record_error&) {
+      failure = std::current_exception();
+    }
+    on->post([this, from, alive, failure, plain = std::move(part)] {
+      if (alive.expired())
+        return;
+      --decompressing_;
+      try {
+        if (failure)
+          std::rethrow_exception(failure);
+        take_rows(from, plain);
+      } catch (const shard::record_error& e) { // The transfer times out.
+        at_.on.log({.level = actors::log_level::warning,
+                    .cause = "cluster.letter",
+                    .text = "dropped a malformed snapshot of node " + std::to_string(std::to_underlying(from)) + ": " + e.what()});
+      }
+    });
+  });
+}
+
+void state_receiver::take_rows(node_id from, const state_part& x) {
   if (now_ && now_->installs) { // one that its sender did not hear of
     at_.send(from, letter_kind::answer,
              encode(state_answer{x.transfer, what::fails, 0}));

@@ -30,7 +30,7 @@ public:
   state_receiver& operator=(const state_receiver&) = delete;
 
   /// @throws cluster::record_error
-  void take(shard::node_id from, const state_part& x);
+  void take(shard::node_id from, state_part x);
   /// About ten times a second.
   void tick();
   /// The bytes of rows of the current or last snapshot that have arrived.
@@ -66,6 +66,7 @@ private:
     std::uint16_t shards = 0;   ///< of its split
   };
 
+  void take_rows(shard::node_id from, const state_part& x);
   bool begin(shard::node_id from, const state_part& x);
   std::vector<storage::row> read(const state_part& x);
   void write();
@@ -85,6 +86,7 @@ private:
   std::size_t memory_;
   std::optional<arrival> now_;
   std::uint64_t arrivals_ = 0;
+  std::size_t decompressing_ = 0; ///< parts, which later ones must not pass
   std::uint64_t bytes_received_ = 0;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

@@ -2,6 +2,7 @@
 
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/shards/reactor.hpp"
+#include "base/features/transfers.hpp"
 #include "shard/log/raft_records.hpp"
 #include "shard/state/row_codec.hpp"
 #include "storage/keys.hpp"
@@ -206,17 +207,24 @@ void state_sender::read(node_id to, transfer& x) {
   x.may_read = false;
   if (!x.has_turn)
     return ask_turn(to, x);
-  run(to, x, [this, to, number = x.number](reading& rows) {
+  const bool compresses =
+    actors::has_feature(at_.on.shared(), base::features::compressed_rows);
+  run(to, x, [this, to, compresses, number = x.number](reading& rows) {
     state_part made;
     made.rows = rows.next(at_.part_bytes, made.last);
-    return [this, to, number, part = std::move(made)]() mutable {
+    std::size_t size = 0; // The window limits the receiver's memory.
+    for (const auto& row : made.rows)
+      size += row.size();
+    if (compresses)
+      compress_rows(made);
+    return [this, to, number, size, part = std::move(made)]() mutable {
       auto& its = *find(to, number);
       part.transfer = number;
       part.number = its.window.next_number();
       part.start = shard::encode_log_start(its.start);
       const auto bytes = encode(part);
       count_part(to, its, bytes.size());
-      its.window.add(bytes.size(), at_.on.now());
+      its.window.add(size, at_.on.now());
       at_.send(to, letter_kind::state, bytes);
       its.may_read = !part.last;
       read(to, its);

@@ -328,6 +328,7 @@ backup_reply backup_cut::fetch(std::uint16_t number, std::uint8_t family,
   auto& reply = awaited->reply;
   if (!reply.error.empty())
     throw lost(protocol::printable(reply.error));
+  decompress_rows(reply);
   if (reply.checksum != backup_checksum(reply))
     throw lost("sent rows that do not match their checksum");
   fetched_[number] = reply.bytes;

@@ -1,9 +1,11 @@
 #include "actors/shards/backup/backup_port.hpp"
 
 #include "actors/backup/captured_rows.hpp"
+#include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/shards/backup/backup_cut.hpp"
 #include "actors/shards/node_storage.hpp"
 #include "actors/shards/shard_actor.hpp"
+#include "base/features/transfers.hpp"
 #include "shard/record_error.hpp"
 
 namespace troupe::actors {
@@ -126,11 +128,16 @@ void backup_port::confirm(const backup_request& request) {
 
 void backup_port::read_later(const backup_request& request) {
   auto& disk = owner_.disk();
-  auto work = [this, request, on = &owner_.here(), rows = held_->rows,
+  const bool compresses =
+    request.life != self()
+    && has_feature(owner_.here().shared(), base::features::compressed_rows);
+  auto work = [this, request, compresses, on = &owner_.here(), rows = held_->rows,
                alive = std::weak_ptr{alive_}] {
     auto made = request.step == backup_step::measure
                   ? rows->measure()
                   : rows->read(request.family, request.first_key);
+    if (compresses && !made.rows.empty())
+      compress_rows(made);
     on->post([this, request, alive, reply = std::move(made)]() mutable {
       if (alive.expired() || owner_.ended())
         return;
