@@ -122,7 +122,7 @@ troupe_batch(troupe_actors shards/early_claim_granter.cpp shards/early_claim_sen
   devices/job_queuer.cpp devices/job_watch.cpp devices/offer_check.cpp
   devices/scoped_records.cpp devices/approval_rules.cpp devices/job_candidates.cpp
   devices/job_counter.cpp devices/job_roster.cpp devices/job_rollout.cpp devices/job_store.cpp
-  devices/job_commands.cpp devices/job_sweep.cpp routing/origins.cpp
+  devices/execution_index.cpp devices/job_commands.cpp devices/job_sweep.cpp routing/origins.cpp
   clients/events/client_origins.cpp devices/device_shared.cpp clients/connection/connection_claim.cpp
   clients/access/client_access_devices.cpp clients/client_trace.cpp
   clients/message_trace.cpp shards/split/held_work.cpp shards/split/node_switch.cpp routing/shard_layout.cpp

@@ -114,8 +114,10 @@ struct call_shadow {
   friend bool operator==(const call_shadow&, const call_shadow&) = default;
 };
 
+/// The plan of an aborted or canceled job sets its `job_cancellation`.
 struct put_job {
   job_plan plan{};
+  bool cancels_running = false;
 
   friend bool operator==(const put_job&, const put_job&) = default;
 };

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace troupe::devices {
@@ -117,12 +118,36 @@ struct stage_counts {
   friend bool operator==(const stage_counts&, const stage_counts&) = default;
 };
 
+/// When a shard has canceled a job's open executions; 0: it has not. Their rows
+/// and counts keep the open status until a command concerns their device.
+struct job_cancellation {
+  std::int64_t queued_at_ms = 0;
+  std::int64_t running_at_ms = 0;
+
+  std::int64_t at_ms(execution_status status) const noexcept {
+    return status == execution_status::queued        ? queued_at_ms
+           : status == execution_status::in_progress ? running_at_ms
+                                                     : 0;
+  }
+  bool covers(execution_status status) const noexcept {
+    return at_ms(status) != 0;
+  }
+  friend bool operator==(const job_cancellation&,
+                         const job_cancellation&) = default;
+};
+
+/// The roster of the devices whose cancellation is stored even while they are
+/// offline: a gateway waits for its notification, or `retrying` counts them.
+inline constexpr std::string_view eager_roster = "eager";
+
 /// What one shard has done for a job.
 struct job_progress {
   std::uint64_t revision = 0; ///< of the shard's `job_plan`
   /// How far executions were queued. Only the job controller interprets it.
   std::string cursor{};
   std::vector<stage_counts> stages{}; ///< up to the last one with an execution
+  job_cancellation cancellation{};
+  bool has_eager_roster = false; ///< Jobs of earlier releases lack it.
 
   friend bool operator==(const job_progress&, const job_progress&) = default;
 };

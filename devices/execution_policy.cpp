@@ -6,6 +6,7 @@
 #include "devices/scoped_name.hpp"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 namespace troupe::devices {
@@ -44,9 +45,10 @@ bool is_startable(const device_executions& executions,
 
 /// The executions that the device is told of. A queued one is hidden while it
 /// may not start, because devices begin to work without asking first.
-/// @param known_job  a job whose execution is listed even if it is hidden.
-pending_executions pending_of(const device_executions& executions,
-                              std::string_view known_job = {}) {
+/// @param known_jobs  their executions are listed even if they are hidden.
+pending_executions
+pending_of(const device_executions& executions,
+           std::span<const std::string_view> known_jobs = {}) {
   pending_executions pending;
   for (const auto& candidate : executions.all)
     if (candidate.status == execution_status::in_progress
@@ -54,7 +56,8 @@ pending_executions pending_of(const device_executions& executions,
       pending.push_back(&candidate);
   for (const auto& candidate : executions.all)
     if (candidate.status == execution_status::queued
-        && (candidate.job == known_job || is_startable(executions, candidate)))
+        && (std::ranges::contains(known_jobs, candidate.job)
+            || is_startable(executions, candidate)))
       pending.push_back(&candidate);
   return pending;
 }
@@ -65,9 +68,12 @@ class pending_snapshot {
 public:
   /// The device may have heard of the job before it was hidden, so its end is
   /// always reported.
-  pending_snapshot(const device_executions& executions, std::string_view job_id)
+  pending_snapshot(const device_executions& executions,
+                   std::span<const std::string_view> jobs)
     : executions_(executions),
-      before_(attempts_of(pending_of(executions, job_id))) {}
+      before_(attempts_of(pending_of(executions, jobs))) {}
+  pending_snapshot(const device_executions& executions, std::string_view job_id)
+    : pending_snapshot(executions, std::span{&job_id, 1}) {}
 
   std::vector<answer> notifications(std::vector<answer> messages = {}) const {
     const auto pending = pending_of(executions_);
@@ -297,6 +303,27 @@ std::vector<answer> cancel_execution(device_executions& executions,
     return {};
   const pending_snapshot before{executions, job};
   set_execution_status(*subject, execution_status::canceled, executions.now_ms);
+  return before.notifications();
+}
+
+void derive_status(execution& subject, const job_cancellation& of_job) {
+  if (of_job.covers(subject.status))
+    set_execution_status(
+      subject, execution_status::canceled,
+      std::max(subject.updated_at_ms, of_job.at_ms(subject.status)));
+}
+
+std::vector<answer> end_canceled_executions(
+  device_executions& executions,
+  const std::function<job_cancellation(std::string_view job)>&
+    cancellation_of) {
+  std::vector<std::string_view> canceled;
+  for (const auto& one : executions.all)
+    if (cancellation_of(one.job).covers(one.status))
+      canceled.emplace_back(one.job);
+  const pending_snapshot before{executions, canceled};
+  for (auto& one : executions.all)
+    derive_status(one, cancellation_of(one.job));
   return before.notifications();
 }
 

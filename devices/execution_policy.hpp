@@ -41,6 +41,9 @@ struct job_request {
 std::vector<answer> handle_job_request(device_executions& executions,
                                        const job_request& request);
 
+/// Gives a stored execution the status that follows from its job.
+void derive_status(execution& subject, const job_cancellation& of_job);
+
 // The following functions return only `notify` and `notify_next`.
 
 /// Appends a queued execution. The device has none of this job.
@@ -49,6 +52,10 @@ std::vector<answer> queue_execution(device_executions& executions,
 /// Cancels the job's execution if it is queued or, with `also_running`, open.
 std::vector<answer> cancel_execution(device_executions& executions,
                                      std::string_view job, bool also_running);
+/// Applies `derive_status` to all executions.
+std::vector<answer> end_canceled_executions(
+  device_executions& executions,
+  const std::function<job_cancellation(std::string_view job)>& cancellation_of);
 /// The `timeout_at_ms` of the job's execution has come.
 std::vector<answer> time_out_execution(device_executions& executions,
                                        std::string_view job);

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <numeric>
+#include <utility>
 
 namespace troupe::devices {
 
@@ -93,6 +94,18 @@ void end_job(job& subject, job_state state, std::int64_t now_ms) {
   subject.reason.clear();
 }
 
+execution_totals derive_counts(const stage_counts& stored,
+                               const job_cancellation& of_job) {
+  execution_totals counts{stored};
+  for (std::size_t i = 0; i < execution_status_count; ++i)
+    if (of_job.covers(static_cast<execution_status>(i)))
+      counts.by_status[std::to_underlying(execution_status::canceled)] +=
+        std::exchange(counts.by_status[i], 0);
+  // It is exact once the devices of the `eager_roster` are canceled.
+  counts.retrying = std::min(counts.retrying, counts.open());
+  return counts;
+}
+
 std::vector<stage_counts> counts_by_stage(const job_survey& survey) {
   return {survey.stages().begin(), survey.stages().end()};
 }
@@ -146,8 +159,10 @@ void job_survey::add(const std::optional<job_progress>& progress) {
     queued_stages_, job_cursor::parse(progress->cursor).stage);
   const auto count = std::min(stages_.size(), progress->stages.size());
   for (std::size_t i = 0; i < count; ++i) {
-    stages_[i].add(progress->stages[i]);
-    totals_.add(progress->stages[i]);
+    const auto counts =
+      derive_counts(progress->stages[i], progress->cancellation);
+    stages_[i].add(counts);
+    totals_.add(counts);
   }
 }
 

@@ -100,7 +100,23 @@ std::vector<timeline_event> events_of_execution(const execution* before,
   if (before == nullptr || is_retry || before->status != after.status)
     events.push_back(
       event_of_attempt(after, after.status, after.number, after.details));
+  // A cancellation may be stored long after it has happened.
+  if (!events.empty() && after.status == execution_status::canceled)
+    events.back().at_ms = after.updated_at_ms;
   return events;
+}
+
+void add_derived_event(std::vector<timeline_event>& stored,
+                       const execution& subject) {
+  if (subject.status != execution_status::canceled)
+    return;
+  auto event = events_of_execution(nullptr, subject).back();
+  event.number = std::numeric_limits<std::uint64_t>::max();
+  if (std::ranges::none_of(stored, [&event](const timeline_event& one) {
+        return std::tie(one.at_ms, one.subject, one.status)
+               == std::tie(event.at_ms, event.subject, event.status);
+      }))
+    stored.push_back(std::move(event));
 }
 
 timeline_event event_of_connect(const device_presence& open) {

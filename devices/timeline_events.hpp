@@ -21,6 +21,11 @@ text_map certificate_details(const net::certificate_facts& facts);
 std::vector<timeline_event> events_of_execution(const execution* before,
                                                 const execution& after);
 
+/// Adds the event of an execution that is canceled, unless it is stored
+/// already.
+void add_derived_event(std::vector<timeline_event>& stored,
+                       const execution& subject);
+
 /// An open connection has no event, because the device's row has its time and
 /// address. This is its event once a later connection replaces it there.
 timeline_event event_of_connect(const device_presence& open);

@@ -180,6 +180,7 @@ struct JobPlan {
   fileUrl @12 :Data;
   urlLifetime @13 :UInt32; # seconds
   setsDesired @14 :Bool; # from cluster version 9 on
+  cancelsRunning @15 :Bool; # only in `putJob`; ignored before cluster version 13
 }
 
 struct StageCounts {
@@ -192,6 +193,10 @@ struct JobProgress {
   revision @0 :UInt64;
   cursor @1 :Data;
   stages @2 :List(StageCounts);
+  # From cluster version 13 on:
+  queuedCanceledAt @3 :Int64;
+  runningCanceledAt @4 :Int64;
+  hasEagerRoster @5 :Bool;
 }
 
 struct FilePart {

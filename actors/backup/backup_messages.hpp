@@ -43,8 +43,8 @@ struct backup_reply {
   /// and of the rows up to `next_key` for `read`.
   std::uint64_t bytes = 0;
   std::vector<backup_row> rows{};
-  std::string next_key{};     ///< empty: the family has no further row
-  std::uint64_t checksum = 0; ///< see `backup_checksum`
+  std::string next_key{};        ///< empty: the family has no further row
+  std::uint64_t checksum = 0;    ///< see `backup_checksum`
   std::string compressed_rows{}; ///< in place of `rows`, unless it is empty
 };
 

@@ -1,6 +1,7 @@
 #pragma once
 // Reads encoded device rows, for `device_store`.
 
+#include "actors/devices/device_shared.hpp"
 #include "actors/devices/device_store.hpp"
 
 #include <cstdint>
@@ -11,8 +12,6 @@
 #include <vector>
 
 namespace troupe::actors {
-
-struct device_shared;
 
 /// Splits large reads into queries, and asks the shards in parallel. It blocks.
 class device_row_reader {

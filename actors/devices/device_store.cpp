@@ -6,12 +6,15 @@
 #include "actors/devices/device_shared.hpp"
 #include "actors/options/access_control.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
+#include "devices/execution_policy.hpp"
 #include "devices/row_keys.hpp"
+#include "devices/timeline_events.hpp"
 #include "shard/devices/device_codec.hpp"
 
 #include <boost/unordered/unordered_flat_map.hpp>
 
 #include <algorithm>
+#include <ranges>
 #include <set>
 
 namespace troupe::actors {
@@ -74,6 +77,31 @@ addresses_in(std::uint16_t number, devices::row_kind kind,
   for (const auto& job : jobs)
     addresses.emplace_back(number, devices::row_key(kind, job));
   return addresses;
+}
+
+/// By shard and job.
+using job_cancellations =
+  std::map<std::pair<std::uint16_t, std::string>, devices::job_cancellation>;
+
+/// The executions must be read afterwards, because one that was read as open
+/// may have succeeded before its job was canceled.
+base::result<job_cancellations>
+read_cancellations(const device_row_reader& reader,
+                   const std::set<std::uint16_t>& shards,
+                   const std::vector<std::string>& jobs) {
+  std::vector<device_row_reader::address> addresses;
+  addresses.reserve(shards.size() * jobs.size());
+  for (const auto number : shards)
+    addresses.append_range(
+      addresses_in(number, devices::row_kind::job_progress, jobs));
+  const auto rows = read_device_rows<devices::job_progress>(reader, addresses);
+  if (!rows)
+    return rows.error();
+  job_cancellations found;
+  for (std::size_t i = 0; i < addresses.size(); ++i)
+    if (const auto& row = (*rows)[i])
+      found[{addresses[i].first, jobs[i % jobs.size()]}] = row->cancellation;
+  return found;
 }
 
 /// Adds up the counts of all shards by the last part of their keys.
@@ -154,9 +182,19 @@ device_store::find_shadows(const std::vector<std::string>& names,
 base::result<std::vector<std::optional<devices::execution>>>
 device_store::find_executions(const std::vector<std::string>& names,
                               std::string_view job) const {
-  return read_device_rows<devices::execution>(
-    {node_, options_},
-    addresses_of(*this, devices::row_kind::execution, names, job));
+  const auto addresses =
+    addresses_of(*this, devices::row_kind::execution, names, job);
+  auto canceled = read_cancellations(
+    {node_, options_}, {std::from_range, addresses | std::views::keys},
+    {std::string{job}});
+  if (!canceled)
+    return canceled.error();
+  auto rows =
+    read_device_rows<devices::execution>({node_, options_}, addresses);
+  for (std::size_t i = 0; rows && i < rows->size(); ++i)
+    if (auto& row = (*rows)[i])
+      devices::derive_status(*row, (*canceled)[{addresses[i].first, row->job}]);
+  return rows;
 }
 
 base::result<std::vector<std::optional<devices::roster_entry>>>
@@ -175,6 +213,9 @@ device_store::find_in_roster(const std::vector<std::string>& names,
 base::result<std::vector<std::pair<devices::execution, devices::job_plan>>>
 device_store::find_open_executions(const devices::device& of) const {
   const auto number = shard_of(of.name);
+  auto canceled = read_cancellations({node_, options_}, {number}, of.open_jobs);
+  if (!canceled)
+    return canceled.error();
   std::vector<device_row_reader::address> addresses;
   addresses.reserve(of.open_jobs.size());
   for (const auto& job : of.open_jobs)
@@ -193,6 +234,8 @@ device_store::find_open_executions(const devices::device& of) const {
   for (std::size_t i = 0; i < addresses.size(); ++i)
     if ((*executions)[i] && (*plans)[i])
       found.emplace_back(std::move(*(*executions)[i]), std::move(*(*plans)[i]));
+  for (auto& [execution, plan] : found)
+    devices::derive_status(execution, (*canceled)[{number, plan.id}]);
   return found;
 }
 
@@ -274,11 +317,15 @@ device_store::scan_rosters(row_scan range) const try {
 base::result<device_page<devices::execution>>
 device_store::scan_executions(const devices::device& of, std::string after,
                               std::size_t limit) const try {
+  const auto number = shard_of(of.name);
+  auto canceled = read_cancellations({node_, options_}, {number}, of.open_jobs);
+  if (!canceled)
+    return canceled.error();
   auto found = device_row_reader{node_, options_}.scan(
     {{devices::row_prefix(devices::row_kind::execution, of.name)},
      std::move(after),
      limit,
-     shard_of(of.name)});
+     number});
   if (!found)
     return found.error();
   device_page<devices::execution> page{{}, std::move(found->next)};
@@ -286,13 +333,19 @@ device_store::scan_executions(const devices::device& of, std::string after,
     if (auto one = shard::decode_device_row<devices::execution>(row.second);
         one.device_id == of.id)
       page.rows.push_back(std::move(one));
+  for (auto& one : page.rows)
+    devices::derive_status(one, (*canceled)[{number, one.job}]);
   return page;
 } catch (const shard::record_error& failure) {
   return damaged_device_row(failure);
 }
 
 base::result<std::vector<devices::timeline_event>>
-device_store::read_timeline(std::string_view name) const try {
+device_store::read_timeline(const devices::device& of) const try {
+  const auto& name = of.name;
+  const auto open = find_open_executions(of);
+  if (!open)
+    return open.error();
   std::vector<devices::timeline_event> events;
   row_scan range{
     .prefixes = {devices::row_prefix(devices::row_kind::timeline, name)},
@@ -306,6 +359,8 @@ device_store::read_timeline(std::string_view name) const try {
         shard::decode_device_row<devices::timeline_event>(row.second));
     range.after = std::move(found->next);
   } while (!range.after.empty());
+  for (const auto& one : *open)
+    devices::add_derived_event(events, one.first);
   return events;
 } catch (const shard::record_error& failure) {
   return damaged_device_row(failure);

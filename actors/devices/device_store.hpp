@@ -51,8 +51,9 @@ struct device_page {
 using shard_change = std::pair<std::uint16_t, devices::change>;
 using counts_by_name = std::map<std::string, devices::device_counts>;
 
-/// Not for reactors. A change that fails with `unavailable` may still be
-/// applied.
+/// Executions are returned with the status that follows from their job's
+/// cancellation. Not for reactors. A change that fails with `unavailable` may
+/// still be applied.
 class device_store {
 public:
   explicit device_store(device_shared& node, const query_options& options = {})
@@ -109,9 +110,9 @@ public:
   scan_executions(const devices::device& of, std::string after,
                   std::size_t limit) const;
 
-  /// Returns the stored events of a device, in no particular order.
+  /// Returns the events of a device, in no particular order.
   base::result<std::vector<devices::timeline_event>>
-  read_timeline(std::string_view name) const;
+  read_timeline(const devices::device& of) const;
 
   /// The devices that are directly in each group; "" has those without a group.
   /// @param kind  empty: all kinds.

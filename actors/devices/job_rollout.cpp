@@ -109,10 +109,12 @@ void job_rollout::compare(
 
 bool job_rollout::step(const devices::job& subject) {
   const auto now = node_.options.world.now();
-  if (std::exchange(revision_, subject.revision) != subject.revision)
+  if (std::exchange(revision_, subject.revision) != subject.revision) {
     sweep_.restart();
-  else if (!is_due(subject))
+    has_canceled_ = false;
+  } else if (!is_due(subject)) {
     return false;
+  }
   job_step result{.batch_size = std::min(batch_size_, job_batch_size(subject))};
   if (subject.is_deleted)
     erase(subject, result);
@@ -146,7 +148,8 @@ void job_rollout::run(const devices::job& subject, job_step& result) {
       current.emplace_back(shard, *progress);
     else
       plans.emplace_back(
-        shard, devices::change{devices::put_job{devices::to_plan(subject)}});
+        shard, devices::change{devices::put_job{devices::to_plan(subject),
+                                                subject.cancels_running}});
   }
 
   const auto now_ms = node_.options.world.wall_ms();
@@ -155,8 +158,10 @@ void job_rollout::run(const devices::job& subject, job_step& result) {
   if (survey.is_current() && node_.options.world.now() >= stall_.deadline())
     if (const auto awaited = find_awaited(subject); result.check(awaited))
       stall_.declare(subject, survey, *awaited);
+  // With its final counts, an ended job would get no further step.
   if (const auto next =
-        devices::next_job_state(subject, survey, now_ms, stall_.reason())) {
+        devices::next_job_state(subject, survey, now_ms, stall_.reason());
+      next && (!subject.has_ended() || has_canceled_)) {
     if (!store(*next, result))
       return;
     if (next->state != subject.state) {
@@ -181,7 +186,9 @@ void job_rollout::run(const devices::job& subject, job_step& result) {
     sweep_.restart();
   bool is_done = false;
   if (subject.has_ended()) {
-    is_done = cancel(subject, current, result);
+    is_done = cancel(subject, current, result) && survey.is_current();
+    if (is_done && !std::exchange(has_canceled_, true))
+      result.has_more = true;
   } else if (subject.approval.status == devices::approval_status::counting) {
     count(subject, survey, result);
   } else if (is_hidden) {
@@ -344,18 +351,33 @@ job_rollout::find_awaited(const devices::job& subject) const {
 bool job_rollout::cancel(const devices::job& subject,
                          const std::vector<job_in_shard>& shards,
                          job_step& result) {
+  using enum devices::execution_status;
   std::vector<std::uint16_t> affected;
-  for (const auto& [shard, progress] : shards)
-    if (const auto totals = devices::totals_of(progress.stages);
-        totals.of(devices::execution_status::queued) != 0
-        || (subject.cancels_running && totals.open() != 0))
+  const auto statuses = store_.status();
+  for (const auto& [shard, progress] : shards) {
+    const auto stored = devices::totals_of(progress.stages);
+    // A job that sets a desired state notifies nobody.
+    if ((subject.cancels_running ? stored.open() : stored.of(queued)) == 0
+        || (subject.sets_desired && progress.cancellation.covers(in_progress))
+        || !result.check(statuses[shard]))
+      continue;
+    if (!sweep_.skips_offline(shard) && progress.has_eager_roster
+        && progress.cancellation.covers(queued)
+        && stored.of(queued) > std::max<std::uint64_t>(
+             statuses[shard]->counts.online, devices::change_items_max))
+      sweep_.skip_offline(shard);
+    if (!sweep_.skips_offline(shard) || !sweep_.has_finished(shard))
       affected.push_back(shard);
+  }
   sweep_.advance(subject,
                  subject.cancels_running
                    ? devices::execution_action::cancel_open
                    : devices::execution_action::cancel_queued,
                  affected, result);
-  return affected.empty();
+  std::erase_if(affected, [this](std::uint16_t number) {
+    return sweep_.skips_offline(number) && sweep_.has_finished(number);
+  });
+  return affected.empty() && !result.failure;
 }
 
 bool job_rollout::announce(const devices::job& subject,

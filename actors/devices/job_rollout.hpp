@@ -54,7 +54,7 @@ private:
   /// Returns the first devices that the job waits for.
   base::result<std::vector<devices::device>>
   find_awaited(const devices::job& subject) const;
-  /// @returns whether no execution is left to cancel.
+  /// @returns whether no cancellation is left to store or to notify.
   bool cancel(const devices::job& subject,
               const std::vector<job_in_shard>& shards, job_step& result);
   /// @returns whether all devices with a queued execution have been notified.
@@ -79,7 +79,8 @@ private:
   bool is_waiting_ = false;
   std::uint64_t revision_ = 0; ///< of the job in the last step
   std::chrono::steady_clock::time_point idle_until_{};
-  bool was_hidden_ = false; ///< paused or outside its window in the last step
+  bool was_hidden_ = false;   ///< paused or outside its window in the last step
+  bool has_canceled_ = false; ///< `cancel` is done with this revision.
   bool has_logged_failure_ = false;
 };
 

@@ -95,7 +95,8 @@ void send_job_plan(device_shared& node, const devices::job& subject) {
   for (std::size_t i = 0; i < store.shard_count(); ++i)
     changes.emplace_back(
       static_cast<std::uint16_t>(i),
-      devices::change{devices::put_job{devices::to_plan(subject)}});
+      devices::change{
+        devices::put_job{devices::to_plan(subject), subject.cancels_running}});
   store.apply_all(std::move(changes));
 }
 

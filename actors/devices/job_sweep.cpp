@@ -8,7 +8,8 @@ namespace troupe::actors {
 namespace {
 
 std::vector<std::string> swept_prefixes(const std::string& job_id,
-                                        devices::execution_action action) {
+                                        devices::execution_action action,
+                                        bool skips_offline) {
   constexpr auto index = devices::row_kind::execution_index;
   if (action == devices::execution_action::erase)
     return {devices::row_prefix(index, job_id)};
@@ -16,7 +17,12 @@ std::vector<std::string> swept_prefixes(const std::string& job_id,
     return devices::row_prefix(index, job_id, devices::key_part(status));
   };
   std::vector<std::string> prefixes;
-  prefixes.push_back(with_status(devices::execution_status::queued));
+  if (skips_offline)
+    prefixes = {devices::row_prefix(devices::row_kind::online_index),
+                devices::row_prefix(devices::row_kind::roster_entry, job_id,
+                                    devices::eager_roster)};
+  else
+    prefixes.push_back(with_status(devices::execution_status::queued));
   if (action == devices::execution_action::cancel_open)
     prefixes.push_back(with_status(devices::execution_status::in_progress));
   return prefixes;
@@ -54,14 +60,15 @@ job_sweep::read_round(const devices::job& subject,
                       std::vector<std::uint16_t>& shards, job_step& step) {
   std::vector<job_command> commands;
   for (const auto shard : std::exchange(shards, {})) {
-    auto page = read_page({.prefixes = swept_prefixes(subject.id, action),
-                           .after = positions_[shard].after,
-                           .limit = step.batch_size,
-                           .shard = shard},
-                          step);
+    auto page = read_page(
+      {.prefixes = swept_prefixes(subject.id, action, skips_offline(shard)),
+       .after = positions_[shard].after,
+       .limit = step.batch_size,
+       .shard = shard},
+      step);
     if (!step.check(page))
       continue;
-    positions_[shard] = {page->next, page->next.empty()};
+    positions_[shard] = {page->next, page->next.empty(), skips_offline(shard)};
     if (!page->next.empty())
       shards.push_back(shard);
     if (!page->rows.empty())
@@ -90,6 +97,10 @@ job_sweep::read_page(row_scan range, job_step& step) const {
   if (range.limit == rows->size())
     return page;
   return store_.scan_names(std::move(range));
+}
+
+void job_sweep::skip_offline(std::uint16_t shard) {
+  positions_[shard] = {.skips_offline = true};
 }
 
 bool job_sweep::has_finished_all() const {

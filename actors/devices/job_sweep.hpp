@@ -18,6 +18,12 @@ public:
   /// has finished begins again.
   void advance(const devices::job& subject, devices::execution_action action,
                const std::vector<std::uint16_t>& shards, job_step& step);
+  /// Until `restart`, leaves out the shard's queued executions unless their
+  /// devices are online or in the `eager_roster`.
+  void skip_offline(std::uint16_t shard);
+  bool skips_offline(std::uint16_t shard) const {
+    return positions_[shard].skips_offline;
+  }
   /// Whether the last page of this shard was the end of its executions.
   bool has_finished(std::uint16_t shard) const {
     return positions_[shard].has_finished;
@@ -29,6 +35,7 @@ private:
   struct position {
     std::string after{};
     bool has_finished = false;
+    bool skips_offline = false;
   };
 
   /// Reads a page of each shard, and moves their positions on. A shard without

@@ -10,5 +10,7 @@ inline constexpr feature only_enabled_missing{
 /// Earlier programs would not escape such a name in a URL.
 inline constexpr feature unicode_file_names{"a file name that is not ASCII",
                                             13};
+inline constexpr feature derived_cancellation{
+  "canceling a job without rewriting its executions", 13};
 
 } // namespace troupe::base::features

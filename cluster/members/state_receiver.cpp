@@ -77,7 +77,9 @@ void state_receiver::take(node_id from, state_part x) {
       } catch (const shard::record_error& e) { // The transfer times out.
         at_.on.log({.level = actors::log_level::warning,
                     .cause = "cluster.letter",
-                    .text = "dropped a malformed snapshot of node " + std::to_string(std::to_underlying(from)) + ": " + e.what()});
+                    .text = "dropped a malformed snapshot of node "
+                            + std::to_string(std::to_underlying(from)) + ": "
+                            + e.what()});
       }
     });
   });

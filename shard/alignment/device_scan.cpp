@@ -89,22 +89,34 @@ void compare_device(scan_context& context, std::uint16_t shard,
 
 // ---- jobs -------------------------------------------------------------------
 
-/// Cancels the open executions of a job in one shard.
-/// @param erases  also erases all its executions, its rosters and its plan.
+enum class job_repair : std::uint8_t {
+  store_canceled, ///< Rewrites the executions whose cancellation is derived.
+  cancel,         ///< Cancels the executions that are still open.
+  erase,          ///< Erases all executions, the rosters and the plan.
+};
+
 void end_executions(scan_context& context, std::uint16_t shard,
-                    const std::string& job, bool erases) {
+                    const std::string& job, job_repair what) {
+  const bool erases = what == job_repair::erase;
+  const auto canceled =
+    read_device_row<devices::job_progress>(
+      context, shard, devices::row_key(devices::row_kind::job_progress, job))
+      .value_or(devices::job_progress{})
+      .cancellation;
   const auto action = erases ? devices::execution_action::erase
                              : devices::execution_action::cancel_open;
   for (std::size_t i = 0; i < devices::execution_status_count; ++i) {
     const auto status = static_cast<devices::execution_status>(i);
-    if (!erases && !devices::is_open(status))
+    const bool is_open = devices::is_open(status) && !canceled.covers(status);
+    if (!erases
+        && !(what == job_repair::cancel ? is_open : canceled.covers(status)))
       continue;
     context.for_each_device_row(
       shard,
       devices::row_prefix(devices::row_kind::execution_index, job,
                           devices::key_part(status)),
       [&](std::string_view key, std::string_view /*value*/) {
-        if (devices::is_open(status))
+        if (is_open)
           context.report.add(mismatch::execution, job);
         devices::update_executions repair{job, action};
         repair.names.emplace_back(devices::last_part(key));
@@ -144,6 +156,8 @@ void replace_newer_plan(scan_context& context, std::uint16_t shard,
     read_device_row<devices::job_progress>(context, shard, progress_key)
       .value_or(devices::job_progress{});
   progress.revision = recorded.revision;
+  if (!recorded.has_ended())
+    progress.cancellation = {};
   context.report.add(mismatch::job_copy, recorded.id);
   context.repairs.write(
     shard, {stored_device_row(shard, plan_key, devices::to_plan(recorded)),
@@ -155,15 +169,17 @@ void compare_plan(scan_context& context, std::uint16_t shard,
                   const devices::job_plan& plan) {
   const auto record = context.records.find(devices::job_record_key(plan.id));
   if (record == context.records.end())
-    return end_executions(context, shard, plan.id, true);
+    return end_executions(context, shard, plan.id, job_repair::erase);
   const auto recorded =
     devices::job_from_record(record->second.value, record->second.revision);
   if (!recorded)
     return;
   if (is_plan_of_other_job(plan, *recorded))
-    end_executions(context, shard, plan.id, true);
-  else if (recorded->final_counts) // Its driver never looks at it again.
-    end_executions(context, shard, plan.id, false);
+    return end_executions(context, shard, plan.id, job_repair::erase);
+  if (!recorded->has_ended()) // A canceled execution must not open again.
+    end_executions(context, shard, plan.id, job_repair::store_canceled);
+  if (recorded->final_counts) // Its driver never looks at it again.
+    end_executions(context, shard, plan.id, job_repair::cancel);
   else if (plan.revision > recorded->revision)
     replace_newer_plan(context, shard, *recorded);
 }

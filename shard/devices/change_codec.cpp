@@ -129,7 +129,9 @@ struct change_writer {
     at.setThrottled(x.throttled);
   }
   void operator()(const devices::put_job& x) {
-    write_device_part(to.initPutJob(), x.plan);
+    auto at = to.initPutJob();
+    write_device_part(at, x.plan);
+    at.setCancelsRunning(x.cancels_running);
   }
   void operator()(const devices::queue_executions& x) {
     auto at = to.initQueueExecutions();
@@ -246,7 +248,8 @@ devices::change read_device_part(device_wire::Change::Reader from,
                                  string_of(at.getTenant()), at.getThrottled()}};
   }
   case Change::PUT_JOB:
-    return {devices::put_job{read_device_part(from.getPutJob(), in)}};
+    return {devices::put_job{read_device_part(from.getPutJob(), in),
+                             from.getPutJob().getCancelsRunning()}};
   case Change::QUEUE_EXECUTIONS: {
     const auto at = from.getQueueExecutions();
     return {devices::queue_executions{

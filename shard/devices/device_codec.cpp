@@ -155,8 +155,8 @@ devices::device read_device_part(device_wire::Device::Reader from,
 std::size_t device_words(const devices::device_counts&) { return 0; }
 
 std::size_t device_words(const devices::device_totals& x) {
-  return words_of<
-           device_wire::Counts> + list_words<device_wire::NodeCount>(x.nodes);
+  return words_of<device_wire::Counts>
+         + list_words<device_wire::NodeCount>(x.nodes);
 }
 
 void write_device_part(device_wire::Totals::Builder to,
@@ -209,8 +209,8 @@ devices::shadow read_device_part(device_wire::Shadow::Reader from,
 std::size_t device_words(const devices::execution& x) {
   return words_with(0, x.job, x.device) + pair_words(x.details)
          + words_of_each(x.earlier, [](const devices::failed_attempt& attempt) {
-             return words_of<
-                      device_wire::FailedAttempt> + pair_words(attempt.details);
+             return words_of<device_wire::FailedAttempt>
+                    + pair_words(attempt.details);
            });
 }
 
@@ -272,6 +272,9 @@ void write_device_part(device_wire::JobProgress::Builder to,
                        const devices::job_progress& x) {
   to.setRevision(x.revision);
   to.setCursor(as_data(x.cursor));
+  to.setQueuedCanceledAt(x.cancellation.queued_at_ms);
+  to.setRunningCanceledAt(x.cancellation.running_at_ms);
+  to.setHasEagerRoster(x.has_eager_roster);
   write_each(to.initStages(size_of(x.stages)), x.stages,
              [](device_wire::StageCounts::Builder at,
                 const devices::stage_counts& stage) {
@@ -296,8 +299,11 @@ devices::job_progress read_device_part(device_wire::JobProgress::Reader from,
     stage.retrying = one.getRetrying();
     return stage;
   };
-  return {from.getRevision(), string_of(from.getCursor()),
-          read_elements(from.getStages(), in, read_stage)};
+  return {from.getRevision(),
+          string_of(from.getCursor()),
+          read_elements(from.getStages(), in, read_stage),
+          {from.getQueuedCanceledAt(), from.getRunningCanceledAt()},
+          from.getHasEagerRoster()};
 }
 
 std::size_t device_words(const file_part& x) { return words_with(0, x.bytes); }

@@ -174,7 +174,9 @@ struct device_handler::wanter {
   void operator()(const devices::report_presence& x) const {
     of.presence_.want_events(to);
     for (const auto& item : x.items)
-      of.presence_.want(item.name, to);
+      if (const auto device = of.presence_.want(item.name, to);
+          device && item.online)
+        of.executions_.want_canceled(*device, to);
   }
   void operator()(const devices::release_lost& x) const {
     of.presence_.want_events(to);
@@ -189,7 +191,7 @@ struct device_handler::wanter {
     }
   }
   void operator()(const devices::put_job& x) const {
-    of.execution_rows_.want_job(x.plan.id, to);
+    of.execution_rows_.want(x, to);
   }
   void operator()(const devices::queue_executions& x) const {
     executions(x.job, x.names);
@@ -248,8 +250,13 @@ struct device_handler::change_applier {
   }
   devices::reply operator()(const devices::report_presence& x) const {
     auto reply = reply_of(devices::outcome::done);
-    for (const auto& item : x.items)
-      reply.changed += of.presence_.report(item, now) ? 1 : 0;
+    for (const auto& item : x.items) {
+      if (!of.presence_.report(item, now))
+        continue;
+      ++reply.changed;
+      if (auto device = item.online ? of.table_.find(item.name) : std::nullopt)
+        of.executions_.end_canceled(*device, now);
+    }
     return reply;
   }
   devices::reply operator()(const devices::release_lost& x) const {
@@ -262,7 +269,7 @@ struct device_handler::change_applier {
     return of.call_shadow(x, now);
   }
   devices::reply operator()(const devices::put_job& x) const {
-    return reply_of(of.execution_rows_.put_plan(x.plan));
+    return reply_of(of.execution_rows_.put_plan(x, now));
   }
   devices::reply operator()(const devices::queue_executions& x) const {
     return of.executions_.apply(x, now);

@@ -107,6 +107,8 @@ void device_registry::update(const devices::device& before,
   timeline_.add(after, devices::event_of_change(before.settings, settings),
                 now);
   table_.replace(&before, &after);
+  if (before.settings.gateway.empty() && !settings.gateway.empty())
+    executions_.follow_gateway(after, now);
   publisher_.publish_event(devices::device_event::changed, after, now,
                            "updated");
 }

@@ -53,6 +53,37 @@ void execution_handler::want_desired(std::string_view device, row_wants& to) {
   shadows_.want({devices::topic_kind::shadow_update, device}, to);
 }
 
+void execution_handler::want_canceled(const devices::device& subject,
+                                      row_wants& to) {
+  bool has_canceled = false;
+  for (const auto& job : subject.open_jobs)
+    has_canceled = executions_.want_cancellation(job, to) || has_canceled;
+  if (has_canceled)
+    want(subject.name, {}, to);
+}
+
+void execution_handler::end_canceled(devices::device& subject, time_point now) {
+  const auto cancellation_of = [this](std::string_view job) {
+    return executions_.cancellation_of(job);
+  };
+  if (std::ranges::all_of(subject.open_jobs, [&](const std::string& job) {
+        return cancellation_of(job).queued_at_ms == 0;
+      }))
+    return;
+  const auto notifications =
+    rewrite(subject, {}, now, [&](devices::device_executions& working) {
+      return devices::end_canceled_executions(working, cancellation_of);
+    });
+  publisher_.publish(subject, {}, notifications, now);
+}
+
+void execution_handler::follow_gateway(devices::device& subject,
+                                       time_point now) {
+  end_canceled(subject, now);
+  for (const auto& job : subject.open_jobs)
+    executions_.add_to_eager_roster(job, subject.name);
+}
+
 std::optional<devices::execution>
 execution_handler::find_ended(const devices::device& subject,
                               std::string_view job) const {
@@ -76,6 +107,13 @@ std::vector<devices::answer> execution_handler::decide(devices::device& subject,
                                                        std::string_view job,
                                                        time_point now,
                                                        const decision& policy) {
+  end_canceled(subject, now);
+  return rewrite(subject, job, now, policy);
+}
+
+std::vector<devices::answer>
+execution_handler::rewrite(devices::device& subject, std::string_view job,
+                           time_point now, const decision& policy) {
   std::vector<devices::execution> before;
   before.reserve(subject.open_jobs.size() + 1);
   for (const auto& id : subject.open_jobs)
@@ -101,6 +139,9 @@ std::vector<devices::answer> execution_handler::decide(devices::device& subject,
     const auto* earlier = known == before.end() ? nullptr : &*known;
     if (earlier == nullptr || *earlier != after) {
       executions_.store(earlier, after);
+      if (after.status == devices::execution_status::queued
+          && (after.number > 1 || !subject.settings.gateway.empty()))
+        executions_.add_to_eager_roster(after.job, subject.name);
       for (auto& event : devices::events_of_execution(earlier, after))
         timeline_.add(subject, std::move(event), now);
     }
@@ -246,10 +287,13 @@ void execution_handler::remove_all(devices::device& subject, time_point now) {
   for (const auto& job : std::exchange(subject.open_jobs, {}))
     if (const auto before = executions_.find(subject.name, job)) {
       auto after = *before;
-      after.status = devices::execution_status::removed;
-      after.updated_at_ms = rows_.wall_ms(now);
-      after.timeout_at_ms = 0;
-      ++after.version;
+      devices::derive_status(after, executions_.cancellation_of(job));
+      if (after == *before) {
+        after.status = devices::execution_status::removed;
+        after.updated_at_ms = rows_.wall_ms(now);
+        after.timeout_at_ms = 0;
+        ++after.version;
+      }
       executions_.store(&*before, after);
     }
 }

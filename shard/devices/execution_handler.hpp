@@ -36,6 +36,8 @@ public:
   void want(std::string_view device, std::string_view job, row_wants& to);
   /// Wants what a job needs beyond `want` to set a device's desired state.
   void want_desired(std::string_view device, row_wants& to);
+  /// Wants what `end_canceled` needs, which is little unless a job is canceled.
+  void want_canceled(const devices::device& subject, row_wants& to);
   /// Returns the job that a request names; empty: none.
   static std::string_view job_of(const devices::device_topic& topic) noexcept;
 
@@ -53,6 +55,11 @@ public:
                      const devices::device_topic& topic,
                      const devices::shadow_result& result, time_point now);
   void time_passed(const timer_key& due, time_point now);
+  /// Stores and notifies the cancellations that follow from the device's jobs.
+  /// All other changes of its executions begin with this.
+  void end_canceled(devices::device& subject, time_point now);
+  /// For a device that has got a gateway. It needs the rows of `want`.
+  void follow_gateway(devices::device& subject, time_point now);
   /// Ends the open executions of a device that is deleted or changes its
   /// tenant. The caller stores `subject`.
   void remove_all(devices::device& subject, time_point now);
@@ -69,6 +76,10 @@ private:
   std::vector<devices::answer> decide(devices::device& subject,
                                       std::string_view job, time_point now,
                                       const decision& policy);
+  /// As `decide`, but on the executions as they are stored.
+  std::vector<devices::answer> rewrite(devices::device& subject,
+                                       std::string_view job, time_point now,
+                                       const decision& policy);
   /// Decides, and publishes the notifications.
   void notify(devices::device& subject, time_point now, const decision& policy);
   /// Updates the shadow, publishes its answers, and creates the execution.

@@ -1,5 +1,6 @@
 #include "shard/devices/execution_table.hpp"
 
+#include "base/features/registry.hpp"
 #include "base/replayed_features.hpp"
 
 #include <algorithm>
@@ -27,6 +28,11 @@ std::string execution_index_key(const devices::execution& execution) {
                           execution.device);
 }
 
+bool cancels_executions(const devices::job_plan& plan) {
+  return plan.state == devices::job_state::aborted
+         || plan.state == devices::job_state::canceled;
+}
+
 bool is_open_retry(const devices::execution& execution) {
   return execution.number > 1 && devices::is_open(execution.status);
 }
@@ -52,6 +58,32 @@ void execution_table::want_job(std::string_view job, row_wants& to) {
   rows_.want(key_of_progress(job), to);
 }
 
+void execution_table::want(const devices::put_job& change, row_wants& to) {
+  want_job(change.plan.id, to);
+  if (cancels_executions(change.plan))
+    ending_.insert(change.plan.id);
+}
+
+bool execution_table::want_cancellation(std::string_view job, row_wants& to) {
+  return rows_.want(key_of_progress(job), to)
+         && (ending_.contains(job) || cancellation_of(job).queued_at_ms != 0);
+}
+
+devices::job_cancellation
+execution_table::cancellation_of(std::string_view job) const {
+  const auto progress = rows_.find<devices::job_progress>(key_of_progress(job));
+  return progress ? progress->cancellation : devices::job_cancellation{};
+}
+
+void execution_table::add_to_eager_roster(std::string_view job,
+                                          const std::string& device) {
+  if (const auto progress =
+        rows_.find<devices::job_progress>(key_of_progress(job));
+      progress && progress->has_eager_roster)
+    update_roster(
+      {std::string{job}, {{std::string{devices::eager_roster}, device}}});
+}
+
 const devices::job_plan* execution_table::plan_of(std::string_view job) {
   if (const auto known = plans_.find(job); known != plans_.end())
     return &known->second;
@@ -72,7 +104,10 @@ void execution_table::put_progress(const std::string& key,
   ++changes_;
 }
 
-devices::outcome execution_table::put_plan(const devices::job_plan& plan) {
+devices::outcome execution_table::put_plan(const devices::put_job& change,
+                                           time_point now) {
+  const auto& plan = change.plan;
+  ending_.erase(plan.id);
   if (const auto* known = plan_of(plan.id)) {
     if (known->revision > plan.revision)
       return devices::outcome::conflict;
@@ -82,9 +117,19 @@ devices::outcome execution_table::put_plan(const devices::job_plan& plan) {
   forget_plan(plan.id);
   rows_.put(key_of_plan(plan.id), plan);
   const auto key = key_of_progress(plan.id);
-  auto progress =
-    rows_.find<devices::job_progress>(key).value_or(devices::job_progress{});
+  const bool derives = context_.has(base::features::derived_cancellation);
+  auto progress = rows_.find<devices::job_progress>(key).value_or(
+    devices::job_progress{.has_eager_roster = derives});
   progress.revision = plan.revision;
+  auto& canceled = progress.cancellation;
+  const auto now_ms = std::max<std::int64_t>(rows_.wall_ms(now), 1);
+  if (!derives || !cancels_executions(plan))
+    canceled = {}; // A new job may replace the late copy of a deleted one.
+  else if (canceled.queued_at_ms == 0)
+    canceled.queued_at_ms = now_ms;
+  if (canceled.queued_at_ms != 0 && canceled.running_at_ms == 0
+      && change.cancels_running)
+    canceled.running_at_ms = now_ms;
   put_progress(key, progress);
   return devices::outcome::done;
 }

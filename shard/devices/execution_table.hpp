@@ -6,6 +6,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -22,10 +23,18 @@ public:
   /// Wants a job's plan and progress.
   void want_job(std::string_view job, row_wants& to);
   void want(std::string_view device, std::string_view job, row_wants& to);
+  void want(const devices::put_job& change, row_wants& to);
+  /// Wants what `cancellation_of` needs.
+  /// @returns whether the job is canceled, or the wanted commands may cancel
+  /// it.
+  bool want_cancellation(std::string_view job, row_wants& to);
 
+  devices::job_cancellation cancellation_of(std::string_view job) const;
   /// Null if there is none. It is valid until the plan changes or `evict`.
   const devices::job_plan* plan_of(std::string_view job);
-  devices::outcome put_plan(const devices::job_plan& plan);
+  devices::outcome put_plan(const devices::put_job& change, time_point now);
+  /// See `devices::eager_roster`.
+  void add_to_eager_roster(std::string_view job, const std::string& device);
   devices::outcome update_roster(const devices::update_roster& change);
   devices::outcome erase_job(std::string_view job);
   /// @returns false, and changes nothing, unless the job's cursor is `from`.
@@ -60,6 +69,8 @@ private:
   shard_context& context_;
   device_rows& rows_;
   std::map<std::string, devices::job_plan, std::less<>> plans_;
+  /// The jobs whose end was wanted and is not applied. They only add wants.
+  std::set<std::string, std::less<>> ending_;
   std::uint64_t changes_ = 1;
 };
 

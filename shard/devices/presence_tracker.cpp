@@ -23,11 +23,14 @@ devices::timeline_event late_event(const devices::presence_change& change) {
 
 } // namespace
 
-void presence_tracker::want(const std::string& name, row_wants& to) {
-  if (const auto device = table_.want_and_peek(name, to)) {
+std::optional<devices::device> presence_tracker::want(const std::string& name,
+                                                      row_wants& to) {
+  auto device = table_.want_and_peek(name, to);
+  if (device) {
     table_.want_counts(device->settings, to);
     kinds_.want(device->settings.kind, to);
   }
+  return device;
 }
 
 void presence_tracker::want_events(row_wants& to) {

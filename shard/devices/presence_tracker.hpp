@@ -29,7 +29,8 @@ public:
       nodes_(nodes) {}
 
   /// Wants the rows for any of the next three functions.
-  void want(const std::string& name, row_wants& to);
+  /// @returns the device, if it is known already and exists.
+  std::optional<devices::device> want(const std::string& name, row_wants& to);
   void want_events(row_wants& to);
 
   // These return whether the device has changed.

@@ -501,6 +501,32 @@ BOOST_FIXTURE_TEST_CASE(executions_without_their_job_are_canceled,
     (!plan("replaced") && !execution(name_in(ahead, "c"), "replaced")));
 }
 
+BOOST_FIXTURE_TEST_CASE(a_derived_cancellation_outlasts_a_recovery,
+                        node_with_devices) {
+  const auto cancel = [this](devices::job subject, const std::string& name) {
+    put_job(subject);
+    queue(subject, name);
+    subject.state = devices::job_state::canceled;
+    ++subject.revision;
+    change(ahead, devices::put_job{devices::to_plan(subject)});
+    return subject;
+  };
+  const auto waiting = add_device("a");
+  auto ended = cancel(job_named("ended"), waiting);
+  ended.final_counts.emplace(ended.stages.size());
+  put_job(ended);
+  const auto forgotten = add_device("b");
+  cancel(job_named("lost"), forgotten); // Its record is still running.
+
+  BOOST_TEST(align().count(mismatch::execution) == 0U);
+  BOOST_TEST(device(waiting).open_jobs.size() == 1U); // It is not rewritten.
+  BOOST_TEST((execution(forgotten, "lost").value().status
+              == devices::execution_status::canceled));
+  const auto progress = row<devices::job_progress>(
+    ahead, devices::row_key(row_kind::job_progress, "lost"));
+  BOOST_TEST((progress.value().cancellation == devices::job_cancellation{}));
+}
+
 BOOST_FIXTURE_TEST_CASE(a_job_is_paused_and_needs_its_approval_again,
                         node_with_devices) {
   auto recorded = job_named("fw");

@@ -97,6 +97,10 @@ class Jobs(unittest.TestCase):
     def next_execution(self, device: Device) -> Document:
         return eventually(lambda: device.accepted("jobs/$next/get").get("execution"))
 
+    def wait_until_settled(self) -> None:
+        """The job keeps its file until the last step of its cancellation is done."""
+        eventually(lambda: self.api.ask("DELETE", "/files/fw")[0] == 204)
+
     def alarms(self) -> list[str]:
         return [alarm["name"] for alarm in self.api.get("/alarms?activated=true")["data"]]
 
@@ -336,6 +340,123 @@ class Withdrawal(Jobs):
         eventually(lambda: download(executions[1]) == 403)
 
 
+class LargeCancellation(Jobs):
+    """With so many devices, the executions of those that are offline are not rewritten."""
+
+    settings = DOWNLOADS
+    OFFLINE = [f"atm-{i:04}" for i in range(1_400)]
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.api.put("/files/fw", b"firmware", 201)
+        self.registry.kind("atm")
+        self.api.post("/devices/import",
+                      ("name,kind\n" + "".join(f"{x},atm\n" for x in self.OFFLINE)).encode())
+
+    def listed(self, query: str = "") -> list[tuple[str, str]]:
+        rows, cursor = [], ""
+        while True:
+            page = self.api.get(f"/jobs/fw/executions?limit=300{query}{cursor}")
+            rows += [(x["device"], x["status"]) for x in page["data"]]
+            if not page["meta"]["hasnext"]:
+                return rows
+            cursor = f"&cursor={page['meta']['cursor']}"
+
+    def events(self, name: str) -> list[Document]:
+        return [x for x in self.api.get(f"/devices/{name}/events")["data"] if x["event"] == "job"]
+
+    def test_the_answer_to_a_cancellation_has_the_counts_and_all_lists_agree(self) -> None:
+        # Their rows are rewritten, and their names lie between the others.
+        online, working, done = (self.device(f"atm-{x}a") for x in ("0300", "0700", "0900"))
+        self.registry.device("atm-1100a")
+        self.create(document=FIRMWARE)
+        self.wait_for(queued=1_404)
+        url = self.next_execution(working)
+        working.accepted("jobs/start-next")
+        done.accepted("jobs/fw/update", {"status": "SUCCEEDED"})
+
+        self.assertLessEqual({"queued": 0, "in_progress": 1, "canceled": 1_402}.items(),
+                             self.api.post("/jobs/fw/cancel")["counts"].items())
+        self.assertIn("execution", online.next_on("jobs/notify-next"))
+        self.assertNotIn("execution", online.next_on("jobs/notify-next"))
+        self.api.delete("/devices/atm-0005")
+        canceled = [(x, "CANCELED") for x in sorted([*self.OFFLINE, "atm-0300a", "atm-1100a"])]
+        self.assertEqual([("atm-0700a", "IN_PROGRESS"), ("atm-0900a", "SUCCEEDED"), *canceled],
+                         self.listed())
+        self.assertEqual(canceled, self.listed("&status=CANCELED"))
+        self.assertEqual([], self.listed("&status=QUEUED"))
+        self.assertEqual(b"firmware", download(url))
+
+        self.assertEqual(1_403, self.api.post("/jobs/fw/cancel?force=true")["counts"]["canceled"])
+        self.assertEqual(403, download(url))
+        self.assertIn("execution", working.next_on("jobs/notify-next"))
+        self.assertNotIn("execution", working.next_on("jobs/notify-next"))
+        self.wait_until_settled()
+
+        # A device's history is the same before and after its rows are rewritten.
+        def history() -> Any:
+            return self.api.get("/devices/atm-1100a/jobs")["data"], self.events("atm-1100a")
+        derived = history()
+        self.assertEqual(["CANCELED"], [x["status"] for x in derived[0]])
+        self.assertEqual(["CANCELED", "QUEUED"], [x["status"] for x in derived[1]])
+        self.restart(*DOWNLOADS)
+        with self.registry.connect(self.broker.port, "atm-1100a") as device:
+            self.assertEqual("CANCELED", device.accepted("jobs/fw/get")["execution"]["status"])
+        self.assertEqual(derived, history())
+
+        self.api.delete("/jobs/fw")
+        again = {"id": "fw", "target": {"devices": ["atm-0001"]}, "document": {}}
+        eventually(lambda: self.api.ask("POST", "/jobs", again)[0] == 201)
+        self.wait_for(total=1, queued=1)
+
+    def test_gateways_and_returning_sessions_are_notified_and_retries_end(self) -> None:
+        session = {"clean": False, "expiry": 3_600}
+        for name in ("hub", "away", "failing"):
+            self.registry.device(name)
+        self.registry.device("early", gateway="hub")
+        self.registry.device("late")
+        self.create(document=FIRMWARE, retries=1)
+        self.wait_for(queued=1_405)
+        self.create("second", target={"devices": ["away"]})
+        self.wait_for("second", queued=1)
+        self.api.put("/devices/late", {"gateway": "hub"})
+        hub = self.enterContext(self.registry.connect(self.broker.port, "hub"))
+        for name in ("early", "late"):
+            hub.subscribe(thing_topic(name, "jobs/notify-next"), 1)
+        hub.accepted("jobs/start-next")
+        with self.registry.connect(self.broker.port, "failing") as device:
+            device.accepted("jobs/fw/update", {"status": "FAILED"})
+        self.registry.connect(self.broker.port, "away", **session).socket.close()
+        for name in ("away", "failing"):
+            self.registry.wait_for_status(name, "offline")
+        self.wait_for(retrying=1)
+
+        self.api.post("/jobs/fw/cancel")
+        for name in ("early", "late"):
+            self.assertNotIn("execution", hub.next_on("jobs/notify-next", thing=name))
+        self.wait_for(retrying=0, in_progress=1, canceled=1_404)
+        hub.accepted("jobs/fw/update", {"status": "SUCCEEDED"})
+        self.wait_until_settled()
+        with self.registry.connect(self.broker.port, "away", **session) as device:
+            self.assertEqual("second", device.next_on("jobs/notify-next")["execution"]["jobId"])
+
+    def test_a_cancellation_logs_nothing_for_devices_that_are_offline(self) -> None:
+        self.create(document=FIRMWARE)
+        self.wait_for(queued=1_400)
+        before = self.broker.metric("troupe_storage_log_bytes_total")
+        self.api.post("/jobs/fw/cancel")
+        self.wait_until_settled()
+        # The names alone would take more.
+        self.assertLess(self.broker.metric("troupe_storage_log_bytes_total") - before, 8 * len(self.OFFLINE))
+
+    def test_a_forced_cancellation_ends_the_executions_of_a_desired_state(self) -> None:
+        self.api.post("/jobs", {"id": "fw", "target": {"kind": "atm"}, "desired": {"n": 1}}, 201)
+        self.wait_for(in_progress=1_400)
+        self.assertEqual(1_400, self.api.post("/jobs/fw/cancel")["counts"]["in_progress"])
+        self.assertEqual(1_400, self.api.post("/jobs/fw/cancel?force=true")["counts"]["canceled"])
+        self.assertEqual([(x, "CANCELED") for x in self.OFFLINE], self.listed("&status=CANCELED"))
+
+
 class Stall(Jobs):
     settings = ("devices.job_stall_timeout=1s",)
 
@@ -510,6 +631,8 @@ class Timing(Jobs):
 
 @long_tier
 class ManyJobs(Jobs):
+    settings = DOWNLOADS
+
     def commands_for(self, action: Callable[[], object], job_id: str, **counts: int) -> int:
         before = self.broker.metric("troupe_shard_commands")
         action()
@@ -548,12 +671,17 @@ class ManyJobs(Jobs):
 
     def test_devices_with_many_open_jobs_make_the_commands_smaller(self) -> None:
         """A command reads all open executions of its devices, and occupies a reactor meanwhile."""
+        def cancel() -> None:
+            self.api.post("/jobs/fw/cancel")
+            self.wait_until_settled()
+
         self.add_waiting_jobs(63, 640)
+        self.api.put("/files/fw", b"firmware", 201)
         # With 64 open jobs, a command has at most 32 devices.
         self.assertGreaterEqual(self.commands_for(
-            lambda: self.create(target={"kind": "screen"}), "fw", queued=640), 20)
-        self.assertGreaterEqual(self.commands_for(
-            lambda: self.api.post("/jobs/fw/cancel"), "fw", canceled=640), 20)
+            lambda: self.create(target={"kind": "screen"}, document=FIRMWARE), "fw",
+            queued=640), 20)
+        self.assertGreaterEqual(self.commands_for(cancel, "fw", canceled=640), 20)
 
 
 @long_tier

@@ -79,6 +79,7 @@ BOOST_AUTO_TEST_CASE(each_change_survives_the_log) {
     {release_lost{{std::string{"a"}, std::string{"b"}}}},
     {call_shadow{"topic", "payload", "north", true}},
     {put_job{plan}},
+    {put_job{plan, true}},
     {queue_executions{"fw", 1, std::string(2, '\0'), "next", {"a"}}},
     {update_executions{"fw", execution_action::announce, {"a"}}},
     {erase_job{"fw"}},
@@ -146,7 +147,8 @@ BOOST_AUTO_TEST_CASE(rows_come_back_whole_and_damaged_ones_are_refused) {
                   9,
                   {{"step", "1"}},
                   {{execution_status::timed_out, 10, {{"step", "2"}}}}});
-  check(job_progress{1, "cursor", {{{1, 2, 3, 4, 5, 6, 7, 8}, 9, 10}}});
+  check(job_progress{
+    1, "cursor", {{{1, 2, 3, 4, 5, 6, 7, 8}, 9, 10}}, {11, 12}, true});
   check(device_totals{{1, 2, 3, 4, 5}, {{{6, 7}, 8}}, 9, 10, -11, 12});
   check(receipt{{{1, 2}, "north", "a", 3, 4, 5, 6, -7},
                 "topic",

@@ -63,6 +63,25 @@ execution_status status_of(device_shard& in, const std::string& name) {
     .status;
 }
 
+put_job cancellation_of_fw(std::uint64_t revision, bool is_forced) {
+  auto plan = plan_named("fw");
+  plan.revision = revision;
+  plan.state = job_state::canceled;
+  return {plan, is_forced};
+}
+
+/// Registers the devices, and queues the job `fw` for them.
+void queue_fw(device_shard& in, const std::vector<std::string>& names) {
+  for (const auto& name : names)
+    in.put(name, settings_in("1"));
+  in.apply(put_job{plan_named("fw")});
+  in.apply(queue_executions{"fw", 0, "", "next", names});
+}
+
+job_progress progress_of_fw(device_shard& in) {
+  return in.row<job_progress>(row_key(row_kind::job_progress, "fw")).value();
+}
+
 /// The entries of this node follow.
 void begin_entry_of(device_shard& in, shard::node_life life,
                     std::uint64_t number) {
@@ -130,6 +149,7 @@ shard::command random_device_command(std::minstd_rand& random,
   case 1: {
     auto settings = settings_in(pick("g", 3), pick("k", 2));
     settings.tenant = random() % 8 == 0 ? "north" : "";
+    settings.gateway = random() % 4 == 0 ? "hub" : "";
     return device_change(
       put_devices{{{name, known.id, known.version, settings}}});
   }
@@ -147,8 +167,12 @@ shard::command random_device_command(std::minstd_rand& random,
                       name + pick("/shadow/name/s", 2)
                         + (random() % 4 == 0 ? "/delete" : "/update"),
                       report);
-  case 7:
-    return device_change(put_job{plan_named(job)});
+  case 7: {
+    auto plan = plan_named(job);
+    plan.retries = 1;
+    plan.state = random() % 3 == 0 ? job_state::canceled : job_state::running;
+    return device_change(put_job{plan, random() % 2 == 0});
+  }
   case 8:
     return device_change(queue_executions{job, 0, {}, {}, {name}});
   case 9:
@@ -495,6 +519,63 @@ BOOST_AUTO_TEST_CASE(an_execution_is_never_created_twice) {
   BOOST_TEST((in.apply(erase_job{"fw"}).outcomes.at(0) == outcome::conflict));
   in.apply(update_executions{"fw", execution_action::erase, {"a"}});
   BOOST_TEST((in.apply(erase_job{"fw"}).outcomes.at(0) == outcome::done));
+}
+
+BOOST_AUTO_TEST_CASE(a_cancellation_is_stored_when_a_command_needs_the_device) {
+  device_shard in;
+  queue_fw(in, {"asks", "connects", "deleted", "works"});
+  in.entry({request_of({"works"}, "works/jobs/start-next")});
+  const auto canceled_at_ms = test_times.to_stored(in.replica->now);
+  in.apply(cancellation_of_fw(2, false));
+  BOOST_TEST((status_of(in, "asks") == execution_status::queued));
+  in.restart();
+  in.replica->wait(1s);
+
+  BOOST_TEST(has_line(in.entry({request_of({"asks"}, "asks/jobs/fw/update",
+                                           R"({"status":"SUCCEEDED"})")}),
+                      "route $aws/things/asks/jobs/fw/update/rejected"));
+  in.apply(report_presence{{presence_of(in, "connects", true)}});
+  BOOST_TEST(has_line(in.lines, "route $aws/things/connects/jobs/notify-next"));
+  in.apply(report_presence{{presence_of(in, "connects", true)}});
+  BOOST_TEST(!has_line(in.lines, "route $aws/things/connects/jobs/notify"));
+  in.apply(delete_devices{{{"deleted"}}});
+  for (const auto* name : {"asks", "connects", "deleted"}) {
+    const auto row =
+      in.row<execution>(row_key(row_kind::execution, name, "fw")).value();
+    BOOST_TEST((row.status == execution_status::canceled), name);
+    BOOST_TEST(row.updated_at_ms == canceled_at_ms, name);
+    BOOST_TEST(row.version == 2U, name);
+  }
+
+  in.apply(report_presence{{presence_of(in, "works", true)}});
+  BOOST_TEST((status_of(in, "works") == execution_status::in_progress));
+  in.apply(cancellation_of_fw(3, true));
+  in.evict();
+  in.replica->wait(60s); // It does not time out.
+  BOOST_TEST((status_of(in, "works") == execution_status::canceled));
+  BOOST_TEST(progress_of_fw(in).cancellation.queued_at_ms == canceled_at_ms);
+  check_derived_rows(in.replica->rows.device_values);
+}
+
+BOOST_AUTO_TEST_CASE(a_device_may_connect_in_the_entry_that_cancels_its_job) {
+  device_shard in;
+  queue_fw(in, {"a"});
+  const auto connect = presence_of(in, "a", true);
+  BOOST_TEST(has_line(in.entry({device_change(cancellation_of_fw(2, false)),
+                                device_change(report_presence{{connect}})}),
+                      "route $aws/things/a/jobs/notify-next"));
+}
+
+BOOST_AUTO_TEST_CASE(no_cancellation_is_derived_before_its_version) {
+  auto options = device_shard_options();
+  options.max_version = 12;
+  device_shard in{options};
+  queue_fw(in, {"a"});
+  in.apply(cancellation_of_fw(2, true));
+  in.apply(report_presence{{presence_of(in, "a", true)}});
+  BOOST_TEST((status_of(in, "a") == execution_status::queued));
+  BOOST_TEST((progress_of_fw(in).cancellation == job_cancellation{}));
+  BOOST_TEST(!progress_of_fw(in).has_eager_roster);
 }
 
 BOOST_AUTO_TEST_CASE(a_desired_job_follows_the_shadow_from_the_disk) {

@@ -131,8 +131,8 @@ void backup_port::read_later(const backup_request& request) {
   const bool compresses =
     request.life != self()
     && has_feature(owner_.here().shared(), base::features::compressed_rows);
-  auto work = [this, request, compresses, on = &owner_.here(), rows = held_->rows,
-               alive = std::weak_ptr{alive_}] {
+  auto work = [this, request, compresses, on = &owner_.here(),
+               rows = held_->rows, alive = std::weak_ptr{alive_}] {
     auto made = request.step == backup_step::measure
                   ? rows->measure()
                   : rows->read(request.family, request.first_key);

@@ -118,9 +118,10 @@ list_device_events::run(const operation_context& context) const {
   if (!filter)
     return filter.error();
   auto& node = context.node.shared();
-  if (const auto visible = require_device(node, name, tenant); !visible)
+  const auto visible = require_device(node, name, tenant);
+  if (!visible)
     return visible.error();
-  auto stored = actors::device_store{node}.read_timeline(name);
+  auto stored = actors::device_store{node}.read_timeline(*visible);
   if (!stored)
     return stored.error();
   // The device may have moved to another tenant in between.

@@ -2,6 +2,7 @@
 
 #include "actors/devices/device_hub.hpp"
 #include "actors/devices/device_store.hpp"
+#include "actors/devices/execution_index.hpp"
 #include "actors/devices/job_store.hpp"
 #include "actors/node.hpp"
 #include "admin/operations/devices/device_lookups.hpp"
@@ -101,18 +102,11 @@ list_job_executions::run(const operation_context& context) const {
   if (!subject)
     return subject.error();
   const auto& key = subject->id;
-  constexpr auto index = devices::row_kind::execution_index;
-  std::vector<std::string> prefixes;
-  prefixes.reserve(statuses->size() + 1);
-  for (const auto one : *statuses)
-    prefixes.push_back(devices::row_prefix(index, key, devices::key_part(one)));
-  if (prefixes.empty())
-    prefixes.push_back(devices::row_prefix(index, key));
   const actors::device_store store{node};
   const auto read = [&](const std::string& after,
                         std::size_t most) -> base::result<execution_page> {
     const auto names =
-      store.scan_names({.prefixes = prefixes, .after = after, .limit = most});
+      actors::scan_by_status(node, key, *statuses, after, most);
     if (!names)
       return names.error();
     auto found = store.find_executions(names->rows, key);

@@ -255,14 +255,18 @@ BOOST_FIXTURE_TEST_CASE(an_edge_node_backs_up_a_busy_cluster_despite_losses,
     each_step = {};
     BOOST_REQUIRE(static_cast<bool>(snapshot));
     std::size_t replies = 0;
+    std::size_t bytes = 0;
     all.lose([&](std::uint32_t, const troupe::cluster::links::letter& sent) {
-      return troupe::cluster::members::kind_in(sent.channel)
-               == letter_kind::backup_reply
-             && ++replies % 20 == 0;
+      if (troupe::cluster::members::kind_in(sent.channel)
+          != letter_kind::backup_reply)
+        return false;
+      bytes += sent.bytes.size();
+      return ++replies % 20 == 0;
     });
     snapshot_content content{*snapshot};
     all.lose({});
     BOOST_TEST(replies > 20U);
+    BOOST_TEST(bytes < 100'000U); // The rows are compressed.
     for (std::size_t i = 0; i < topics; ++i)
       BOOST_TEST(content.retained.contains("large/" + std::to_string(i)));
     BOOST_TEST(content.outboxes_fit());

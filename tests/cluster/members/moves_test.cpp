@@ -6,6 +6,7 @@
 #include <boost/test/unit_test.hpp>
 
 #include <algorithm>
+#include <random>
 
 BOOST_AUTO_TEST_SUITE(moves_test)
 
@@ -49,12 +50,14 @@ std::size_t votes_of(const three_nodes& all, std::uint32_t node) {
   return votes;
 }
 
-/// Stores about 50 KB of retained messages in each shard.
+/// Stores about 50 KB of retained messages in each shard, which do not shrink.
 void fill(three_nodes& all) {
+  std::minstd_rand random;
   auto& writer = all.connect(2, {.id = "writer"});
   for (int i = 0; i < 40; ++i) {
-    writer.publish("kept/" + std::to_string(i), std::string(5'000, '.'),
-                   {.retain = true});
+    std::string payload(5'000, '.');
+    std::ranges::generate(payload, [&] { return static_cast<char>(random()); });
+    writer.publish("kept/" + std::to_string(i), payload, {.retain = true});
     all.advance(20ms);
   }
   all.advance(1s);

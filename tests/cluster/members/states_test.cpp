@@ -1,6 +1,7 @@
 // Logs that end, and nodes that need what is not in them any more.
 
 #include "cluster/members/state_letters.hpp"
+#include "shard/record_error.hpp"
 #include "tests/cluster/members/equal_rows.hpp"
 #include "tests/cluster/members/three_nodes.hpp"
 
@@ -137,6 +138,44 @@ void away_for_too_long(const troupe::cluster::members::replica_options& how) {
 
 BOOST_AUTO_TEST_CASE(a_node_that_was_away_for_too_long_gets_the_state) {
   away_for_too_long(short_logs());
+}
+
+BOOST_AUTO_TEST_CASE(the_rows_of_a_snapshot_travel_compressed) {
+  namespace peer = troupe::cluster::members;
+  three_nodes all{short_logs()};
+  make_session(all, 3);
+  all.kill(3);
+  const auto expected = publish_much(all, 1, 0, 200);
+  std::size_t sent = 0;
+  std::size_t plain = 0;
+  all.lose([&](std::uint32_t, const troupe::cluster::links::letter& message) {
+    if (peer::kind_in(message.channel) == letter_kind::state) {
+      auto part = peer::decode_part(
+        {reinterpret_cast<const std::uint8_t*>(message.bytes.data()),
+         message.bytes.size()});
+      peer::decompress_rows(part);
+      sent += message.bytes.size();
+      plain += encode(part).size();
+    }
+    return false;
+  });
+  all.start(3);
+  all.lose({});
+  BOOST_TEST(all.got_state(3));
+  BOOST_TEST(plain > 50'000U);
+  BOOST_TEST(sent < plain / 3);
+  check_rows(all);
+  check_session(all, 3, expected);
+}
+
+BOOST_AUTO_TEST_CASE(a_part_with_a_large_row_travels_as_it_is) {
+  troupe::cluster::members::state_part part;
+  part.rows.push_back({0, "key", std::string(std::size_t{5} << 20, '.')});
+  compress_rows(part);
+  BOOST_TEST(part.compressed_rows.empty());
+  BOOST_TEST(part.rows.at(0).value.size() == std::size_t{5} << 20);
+  part.compressed_rows = "no frame";
+  BOOST_CHECK_THROW(decompress_rows(part), troupe::shard::record_error);
 }
 
 BOOST_AUTO_TEST_CASE(a_snapshot_counts_each_wildcard_filter_once) {

@@ -152,6 +152,38 @@ class LostNodes(DeviceCluster):
         self.wait_for("/device_counts", offline=len(NAMES), missing=len(NAMES))
         self.verify()
 
+    def test_a_large_cancellation_outlasts_its_leader_and_a_restore(self) -> None:
+        self.start(TOLERATE_STALLS)
+        total = len(NAMES) + 2_400
+        rows = "".join(f"away-{i},atm\n" for i in range(total - len(NAMES)))
+        self.api.post("/devices/import", f"name,kind\n{rows}".encode())
+        devices = [self.connect(self.edge, name) for name in NAMES]
+        self.api.post("/jobs", {"id": "fw", "target": {"kind": "atm"}, "document": {}}, 201)
+        self.wait_for("/jobs/fw", queued=total)
+        self.wait_for("/device_counts", online=len(NAMES))
+        for device in devices:
+            self.assertIn("execution", device.next_on("jobs/notify-next"))
+        leader = self.cluster.node(eventually(lambda: self.cluster.leaders().get(0)))
+        self.api.post("/jobs/fw/cancel")
+        leader.kill()
+        for device in devices:
+            self.assertNotIn("execution", device.next_on("jobs/notify-next"))
+        leader.restart()
+        self.verify()
+        backup = self.cluster.directory / "backup"
+        eventually(lambda: self.edge.ctl("backup", backup).returncode == 0, self.edge.log)
+        self.cluster.end()
+
+        shutil.rmtree(leader.data_dir)
+        restored = troupe("restore", backup, "--data-dir", leader.data_dir)
+        self.assertEqual(0, restored.returncode, restored.stderr)
+        leader.start("cluster.enable=false")
+        leader.wait_until_ready()
+        self.api = self.api_of(leader)
+        self.wait_for("/jobs/fw", queued=0, canceled=total)
+        self.assertEqual(["CANCELED"] * total, [
+            x["status"] for x in self.api.get("/jobs/fw/executions?limit=10000")["data"]])
+
     def test_a_restored_backup_has_devices_shadows_jobs_and_files(self) -> None:
         self.start(TOLERATE_STALLS)
         a, b, c, edge = self.cluster.nodes

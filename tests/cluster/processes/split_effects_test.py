@@ -215,6 +215,24 @@ class OneNode(Case):
         device.accepted("jobs/update/update", {"status": "SUCCEEDED",
                                                "expectedVersion": execution["versionNumber"]})
 
+    def test_a_large_job_stays_canceled_and_a_returning_device_hears_of_it(self) -> None:
+        registry = Registry(self.api)
+        registry.device("atm")
+        self.api.post("/devices/import",
+                      ("name,kind\n" + "".join(f"atm-{i},atm\n" for i in range(600))).encode())
+        self.api.post("/jobs", {"id": "fw", "target": {"kind": "atm"}, "document": {}}, 201)
+        eventually(lambda: self.api.get("/jobs/fw")["counts"]["queued"] == 601)
+        registry.connect(self.node.port, "atm", **DURABLE).socket.close()
+        registry.wait_for_status("atm", "offline")
+        self.api.post("/jobs/fw/cancel")
+        self.split()
+        eventually(lambda: self.api.ask("GET", "/jobs/fw/executions")[0] == 200)
+        self.assertEqual(601, self.api.get("/jobs/fw")["counts"]["canceled"])
+        self.assertEqual(["CANCELED"] * 601, [
+            x["status"] for x in self.api.get("/jobs/fw/executions?limit=1000")["data"]])
+        device = self.enterContext(registry.connect(self.node.port, "atm", **DURABLE))
+        self.assertNotIn("execution", device.next_on("jobs/notify-next"))
+
     def page(self, path: str, cursor: str) -> Any:
         query = urllib.parse.urlencode({"limit": 7, **({"cursor": cursor} if cursor else {})})
         return self.api.get(path + ("&" if "?" in path else "?") + query)
