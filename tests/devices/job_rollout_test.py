@@ -447,7 +447,8 @@ class LargeCancellation(Jobs):
         self.api.post("/jobs/fw/cancel")
         self.wait_until_settled()
         # The names alone would take more.
-        self.assertLess(self.broker.metric("troupe_storage_log_bytes_total") - before, 8 * len(self.OFFLINE))
+        self.assertLess(self.broker.metric("troupe_storage_log_bytes_total") - before,
+                        8 * len(self.OFFLINE))
 
     def test_a_forced_cancellation_ends_the_executions_of_a_desired_state(self) -> None:
         self.api.post("/jobs", {"id": "fw", "target": {"kind": "atm"}, "desired": {"n": 1}}, 201)
