@@ -6,7 +6,6 @@
 #include <rocksdb/db.h>
 
 #include <algorithm>
-#include <malloc.h>
 #include <pthread.h>
 #include <utility>
 
@@ -276,18 +275,12 @@ void log_writer::look_at_memtables() {
   const auto bytes = ask(properties::kCurSizeAllMemTables);
   const auto entries = ask(properties::kNumEntriesActiveMemTable)
                        + ask(properties::kNumEntriesImmMemTables);
-  fullest_ = std::max(fullest_, bytes);
   std::uint64_t kept = 0;
   for (const auto& [shard, range] : ranges_)
     kept += range.last + 1 - range.first;
   if (bytes < enough || 8 * kept > entries)
     return;
   lighter_ = true;
-  // What larger memtables have left stays in this thread's arena otherwise.
-  if (fullest_ - bytes >= options_.memtable_bytes / 4 * 3) {
-    fullest_ = bytes;
-    ::malloc_trim(0);
-  }
 }
 
 bool log_writer::flush_if_light() {

@@ -94,7 +94,6 @@ private:
   std::optional<clock::time_point> trims_due_;
   std::uint64_t untrimmed_ = 0; ///< bytes appended since trims were written
   std::uint64_t unmoved_ = 0;   ///< bytes appended since `flush_if_light` moved
-  std::uint64_t fullest_ = 0; ///< bytes of memtables, since memory was returned
   /// By shard the last of its entries that `move_when_trimmed` is about, or
   /// that are so large themselves.
   std::map<std::uint16_t, std::uint64_t> heavy_;

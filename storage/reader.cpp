@@ -6,9 +6,12 @@
 #include <chrono>
 #include <condition_variable>
 #include <exception>
+#include <future>
 #include <memory>
 #include <mutex>
 #include <pthread.h>
+#include <sys/resource.h>
+#include <unistd.h>
 
 namespace troupe::storage {
 
@@ -65,6 +68,23 @@ void run_with_help(std::span<const std::function<void()>> parts,
   shared->wait();
 }
 
+void lower_thread_priority() noexcept {
+  constexpr int nice_step = 10;
+  const int usual = ::getpriority(PRIO_PROCESS, static_cast<id_t>(::getpid()));
+  ::setpriority(PRIO_PROCESS, static_cast<id_t>(::gettid()), usual + nice_step);
+}
+
+void reader::run_at_low_priority(const work& what) {
+  if (!has_thread_)
+    return what();
+  rows_.add(std::async(std::launch::async, [&what] {
+              lower_thread_priority();
+              const auto before = rows_examined_by_thread();
+              what();
+              return rows_examined_by_thread() - before;
+            }).get());
+}
+
 void reader::run(const work& what) {
   using clock = std::chrono::steady_clock;
   const auto rows_before = rows_examined_by_thread();
@@ -78,6 +98,7 @@ void reader::run(const work& what) {
 void reader::start(bool stepped) {
   if (stepped)
     return;
+  has_thread_ = true;
   thread_ = std::thread{[this] {
     ::pthread_setname_np(::pthread_self(), "state reader");
     std::vector<work> all;

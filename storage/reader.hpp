@@ -12,6 +12,10 @@
 
 namespace troupe::storage {
 
+/// Gives the calling thread, for good, about a tenth of the share of a processor
+/// that others get. So it yields to them, but never starves.
+void lower_thread_priority() noexcept;
+
 /// Runs functions that read, in the order of the calls, on a thread of its
 /// own. Those posted before `start` run then; those posted after `stop` are
 /// dropped.
@@ -32,6 +36,10 @@ public:
   bool step();
   /// Any thread.
   void post(work what) { queue_.push(std::move(what)); }
+  /// For a posted function: runs `what` on a thread of low priority, and waits.
+  /// That thread never takes the lock of a queue, on which a reactor could wait.
+  /// @throws what it has thrown.
+  void run_at_low_priority(const work& what);
   /// Runs all queued functions and ends the thread. Not from it.
   void stop();
 
@@ -47,6 +55,7 @@ private:
   counter rows_;
   work_queue<work> queue_;
   std::vector<work> taken_; ///< stepped: in the order in which they come
+  bool has_thread_ = false;
   std::thread thread_;
 };
 

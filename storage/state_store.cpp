@@ -3,12 +3,14 @@
 #include "storage/compactor.hpp"
 #include "storage/database.hpp"
 #include "storage/keys.hpp"
+#include "storage/reader.hpp"
 #include "storage/state_writer.hpp"
 #include "storage/work_meter.hpp"
 
 #include <rocksdb/cache.h>
 #include <rocksdb/convenience.h>
 #include <rocksdb/db.h>
+#include <rocksdb/listener.h>
 #include <rocksdb/slice_transform.h>
 #include <rocksdb/table.h>
 #include <rocksdb/utilities/table_properties_collectors.h>
@@ -25,10 +27,21 @@ namespace {
 constexpr std::size_t kib = std::size_t{1} << 10;
 constexpr std::size_t mib = std::size_t{1} << 20;
 
+/// A compaction that falls behind stalls the writes, which leaves it the
+/// processors. Flushes keep their priority.
+class yielding_compactions final : public rocksdb::EventListener {
+public:
+  void OnCompactionBegin(rocksdb::DB*,
+                         const rocksdb::CompactionJobInfo&) override {
+    lower_thread_priority();
+  }
+};
+
 rocksdb::DBOptions options_of(const state_store_options& given,
                               std::shared_ptr<work_meter> meter) {
   auto options = common_options(given.env);
   options.listeners.push_back(std::move(meter));
+  options.listeners.push_back(std::make_shared<yielding_compactions>());
   // Nobody was told of what is beyond a torn record: it is applied again, from
   // the log.
   options.wal_recovery_mode = rocksdb::WALRecoveryMode::kPointInTimeRecovery;
@@ -68,6 +81,21 @@ private:
   }
 };
 
+void shape_levels(std::string_view name, rocksdb::ColumnFamilyOptions& family) {
+  // Messages pass through in order. Elsewhere, a few changed rows overlap the
+  // whole first level, which must therefore not grow with the fleet.
+  const bool is_queue = name == "backlog" || name == "message";
+  family.max_bytes_for_level_base = (is_queue ? 256 : 16) * mib;
+  family.target_file_size_base = (is_queue ? 32 : 8) * mib;
+  // A scan has to pass each deleted row, so files with many are compacted soon.
+  // In the fleet's families that costs much, and the log waits for no such scan.
+  const bool is_looked_up = name == "applied" || name == "session"
+                            || name == "filter" || name == "holder";
+  const auto deletions = is_looked_up ? 8 * many_deletions : many_deletions;
+  family.table_properties_collector_factories = {
+    rocksdb::NewCompactOnDeletionCollectorFactory(2 * deletions, deletions)};
+}
+
 std::vector<rocksdb::ColumnFamilyDescriptor>
 families_of(const state_store_options& given) {
   auto table = lookup_table_options();
@@ -86,15 +114,8 @@ families_of(const state_store_options& given) {
   // With sizes that follow the last level at most about a tenth of the disk is
   // taken by rows that were replaced.
   family.level_compaction_dynamic_level_bytes = true;
-  family.target_file_size_base = 32 * mib;
-  family.max_bytes_for_level_base = 256 * mib;
   // What was deleted in a part that is never written again goes in a day.
   family.periodic_compaction_seconds = 24 * 60 * 60;
-
-  // A scan has to pass each deleted row, so files with many are compacted soon.
-  family.table_properties_collector_factories.push_back(
-    rocksdb::NewCompactOnDeletionCollectorFactory(2 * many_deletions,
-                                                  many_deletions));
 
   family.enable_blob_files = true;
   family.min_blob_size = 4 * kib;
@@ -112,6 +133,7 @@ families_of(const state_store_options& given) {
                                               : rocksdb::kMinOverlappingRatio;
     family.prefix_extractor =
       name == given.grouped_family ? std::make_shared<group_prefix>() : nullptr;
+    shape_levels(name, family);
     all.emplace_back(name, family);
   }
   return all;

@@ -51,19 +51,27 @@ void state_writer::push(state_task task) {
 }
 
 void state_writer::drop_deletions_soon() {
-  // Each flush adds a file to all families, which compactions must merge.
+  push({.rows = {}, .call = [] {}, .drops_deletions = true});
+}
+
+bool state_writer::flush_deletions() {
+  // Each flush adds a file, which compactions must merge.
   constexpr std::chrono::seconds interval{10};
-  const auto flush = [this, interval] {
-    // A file that was only moved to the last level keeps its deleted rows.
-    // RocksDB looks for such files when a snapshot is released.
-    db_->ReleaseSnapshot(db_->GetSnapshot());
-    if (deletions() - flushed_deletions_ < many_deletions
-        || clock::now() < earliest_drop_)
-      return;
-    earliest_drop_ = clock::now() + interval;
-    push({.rows = {}, .call = [] {}, .flushes = true});
-  };
-  push({.rows = {}, .call = flush});
+  // A file that was only moved to the last level keeps its deleted rows.
+  // RocksDB looks for such files when a snapshot is released.
+  db_->ReleaseSnapshot(db_->GetSnapshot());
+  if (clock::now() < earliest_drop_)
+    return true;
+  std::vector<rocksdb::ColumnFamilyHandle*> families;
+  for (std::size_t i = 0; i < unflushed_deletions_.size(); ++i)
+    if (unflushed_deletions_[i] >= many_deletions) {
+      unflushed_deletions_[i] = 0;
+      families.push_back(db_.family(i));
+    }
+  if (families.empty())
+    return true;
+  earliest_drop_ = clock::now() + interval;
+  return flush_families(families);
 }
 
 state_backlog state_writer::backlog() const noexcept {
@@ -125,7 +133,8 @@ bool state_writer::carry_out() {
     return false;
   bool awaited = false;
   for (auto& task : tasks_) {
-    if ((task.erases && !erase(task.shard)) || (task.flushes && !begin_flush()))
+    if ((task.erases && !erase(task.shard)) || (task.flushes && !begin_flush())
+        || (task.drops_deletions && !flush_deletions()))
       return false;
     if (task.derive)
       task.rows = task.derive();
@@ -198,8 +207,10 @@ bool state_writer::write(const state_task& task) {
         && row.family == options_.how.broken.loses_family)
       continue;
     auto* family = db_.family(row.family);
-    if (row.erases_range || !row.value)
+    if (row.erases_range || !row.value) {
       deletions_.add(1);
+      ++unflushed_deletions_[row.family];
+    }
     if (row.erases_range)
       batch.DeleteRange(family, row.key, *row.value);
     else if (row.value)
@@ -232,24 +243,32 @@ bool state_writer::write(const state_task& task) {
 
 bool state_writer::flush_if_full(std::size_t written) {
   unchecked_ += written;
+  logged_bytes_ += written;
   if (unchecked_ < options_.memtable_bytes / 64) // asking takes a lock
     return true;
   unchecked_ = 0;
   std::uint64_t size = 0;
   db_->GetAggregatedIntProperty(rocksdb::DB::Properties::kCurSizeActiveMemTable,
                                 &size);
-  return size < options_.memtable_bytes || begin_flush();
+  // A family that is never flushed would keep all write-ahead logs.
+  return std::max<std::uint64_t>(size, logged_bytes_) < options_.memtable_bytes || begin_flush();
 }
 
 bool state_writer::begin_flush() {
+  logged_bytes_ = 0;
+  std::ranges::fill(unflushed_deletions_, 0);
+  return flush_families(db_.families());
+}
+
+bool state_writer::flush_families(
+  const std::vector<rocksdb::ColumnFamilyHandle*>& families) {
   if (!sync())
     return false;
-  flushed_deletions_ = deletions();
   db_.stop_failing_compactions();
-  rocksdb::FlushOptions flush;
-  flush.wait = false;
-  flush.allow_write_stall = true; // the next write stalls instead
-  const auto status = db_->Flush(flush, db_.families());
+  rocksdb::FlushOptions how;
+  how.wait = false;
+  how.allow_write_stall = true; // the next write stalls instead
+  const auto status = db_->Flush(how, families);
   // Writes are stopped already, since files are slow: the next write waits for
   // them, and then it is tried again.
   if (status.ok() || status.IsTryAgain())

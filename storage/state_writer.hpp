@@ -26,6 +26,7 @@ struct state_task {
   std::size_t bytes = 0;        ///< of `rows`; set by `push`
   bool flushes = false;         ///< begins a flush, before `call`
   std::function<std::vector<row>()> derive{}; ///< if set, it makes the `rows`
+  bool drops_deletions = false; ///< see `drop_deletions_soon`
 };
 
 /// Carries out tasks in order, syncs now and then, tells. Borrows its
@@ -44,7 +45,7 @@ public:
   ~state_writer() { stop(); }
 
   void push(state_task task);
-  /// Deleted rows have slowed a read. If many are in the memtables, they are
+  /// Deleted rows have slowed a read. The families that have many in memory are
   /// flushed, so that a compaction can drop them. Any thread.
   void drop_deletions_soon();
   /// Deletes all rows of the shard, with nothing left of that in memory. On the
@@ -73,6 +74,8 @@ private:
   bool replace(const state_task& task);
   bool flush_if_full(std::size_t written);
   bool begin_flush();
+  bool flush_families(const std::vector<rocksdb::ColumnFamilyHandle*>& families);
+  bool flush_deletions();
   bool sync();
   void fail(const std::string& what);
 
@@ -87,7 +90,10 @@ private:
   std::map<std::uint16_t, std::uint64_t> unsynced_; ///< applied index by shard
   std::optional<clock::time_point> sync_due_;
   std::size_t unsynced_bytes_ = 0;
-  std::uint64_t flushed_deletions_ = 0; ///< `deletions_` at the last flush
+  /// By family, since its last flush.
+  std::vector<std::size_t> unflushed_deletions_ =
+    std::vector<std::size_t>(options_.families.size());
+  std::size_t logged_bytes_ = 0; ///< since all families were flushed
   clock::time_point earliest_drop_ = clock::time_point::min();
   std::size_t unchecked_ = 0; ///< bytes written since the memtables were asked
 

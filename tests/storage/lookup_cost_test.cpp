@@ -17,7 +17,9 @@
 #include <cstdint>
 #include <future>
 #include <string>
+#include <sys/resource.h>
 #include <thread>
+#include <unistd.h>
 #include <utility>
 #include <vector>
 
@@ -90,8 +92,11 @@ BOOST_FIXTURE_TEST_CASE(in_a_file_of_a_snapshot, fixture) {
 
 BOOST_FIXTURE_TEST_CASE(deleted_rows_stop_slowing_a_scan, fixture) {
   constexpr std::uint32_t deleted = 20'000;
-  state_store state{options()};
+  auto two = options();
+  two.families.emplace_back("other");
+  state_store state{two};
   state.start(told.listener());
+  state.write(shard, 1, {{1, key_of(shard), value}});
   std::vector<row> all;
   for (std::uint32_t n = 0; n <= deleted; ++n)
     all.push_back({0, key_of(shard, n), "x"});
@@ -113,6 +118,13 @@ BOOST_FIXTURE_TEST_CASE(deleted_rows_stop_slowing_a_scan, fixture) {
     std::this_thread::sleep_for(std::chrono::milliseconds{30});
   }
   BOOST_TEST(examined_until(deleted + 1) <= 10U);
+  for (int i = 0; i < 1'000 && state.work().compactions == 0; ++i)
+    std::this_thread::sleep_for(std::chrono::milliseconds{30});
+  const auto work = state.work();
+  BOOST_TEST(work.flushes == 1U); // The other family has no deleted rows.
+  BOOST_TEST(work.flushed_bytes > deleted);
+  BOOST_TEST(work.compactions >= 1U);
+  BOOST_TEST(work.stalls == 0U);
 }
 
 BOOST_FIXTURE_TEST_CASE(batches_find_what_single_reads_find, fixture) {
@@ -179,6 +191,28 @@ BOOST_AUTO_TEST_CASE(a_busy_helper_delays_no_read_and_failures_arrive) {
   parts[2] = [] { throw storage_error{"damaged"}; };
   BOOST_CHECK_THROW(run_with_help(parts, helpers), storage_error);
   BOOST_TEST(ran == 9);
+}
+
+BOOST_FIXTURE_TEST_CASE(a_read_of_low_priority_counts_for_its_reader, fixture) {
+  const auto nice = [] {
+    return ::getpriority(PRIO_PROCESS, static_cast<id_t>(::gettid()));
+  };
+  const state_store state{options()};
+  reader sweeps;
+  sweeps.start();
+  int during = 0;
+  int after = 0;
+  sweeps.post([&] {
+    sweeps.run_at_low_priority([&] {
+      during = nice();
+      state.get(0, key_of(shard));
+    });
+    after = nice();
+  });
+  sweeps.stop();
+  BOOST_TEST(during == std::min(nice() + 10, 19));
+  BOOST_TEST(after == nice());
+  BOOST_TEST(sweeps.rows_examined() == 1U);
 }
 
 BOOST_AUTO_TEST_SUITE_END()
