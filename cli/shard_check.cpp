@@ -301,7 +301,7 @@ void shard_check::load_session(const std::string& client_id,
         shard::owned_key(shard_, shard::owner_key(x.index_node, client_id))))
     tell(client_id + " has an owner, but is not among those that have");
   for (const auto& [due, kind] : {std::pair{x.will_due, timer_kind::will},
-                                  std::pair{x.expires, timer_kind::session},
+                                  std::pair{x.expiry_timer(), timer_kind::session},
                                   std::pair{x.claim_due, timer_kind::claim}})
     if (due != shard::never
         && !is_there(
@@ -350,7 +350,7 @@ void shard_check::compare_timer(const std::string& client_id, timer_kind kind,
     tell(client_id + " has a timer of its " + name + ", but no session");
   else if (due
            != (kind == timer_kind::will      ? session.will_due
-               : kind == timer_kind::session ? session.expires
+               : kind == timer_kind::session ? session.expiry_timer()
                                              : session.claim_due))
     tell(client_id + " has a timer of its " + name
          + " that its session does not know");

@@ -72,6 +72,19 @@ struct device_presence {
   std::uint64_t order = 0;      ///< see `presence_change::order`
   node_run node{};              ///< if it is online
   std::int64_t timer_at_ms = 0; ///< when it is missing, in the shard's time
+  /// Its timer row is at this earlier time, because a return has left it there.
+  std::int64_t early_timer_ms = 0;
+
+  /// The time of the device's timer row.
+  std::int64_t armed_at_ms() const noexcept {
+    return early_timer_ms != 0 ? early_timer_ms : timer_at_ms;
+  }
+  /// @param may_stay  lets an earlier timer row stay in place.
+  void set_timer(std::int64_t at_ms, bool may_stay) noexcept {
+    const auto armed = armed_at_ms();
+    early_timer_ms = may_stay && (at_ms == 0 || armed < at_ms) ? armed : 0;
+    timer_at_ms = at_ms;
+  }
 
   friend bool operator==(const device_presence&,
                          const device_presence&) = default;

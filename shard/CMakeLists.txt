@@ -9,7 +9,8 @@ troupe_hot_batch(troupe_shard log/local_log.cpp log/raft_records.cpp log_decode.
   log_encode.cpp state/approximate_set.cpp state/filter_set.cpp state/retained_scan.cpp
   state/row_decode.cpp state/row_find.cpp state/session_registry.cpp state/row_clean.cpp
   state/row_encode.cpp wire_records.cpp command.cpp state/wildcard_set.cpp
-  state/filter_shape.cpp state/fingerprint_counts.cpp state/retained_index.cpp)
+  state/filter_shape.cpp state/fingerprint_counts.cpp state/retained_index.cpp
+  state/paged_filters.cpp)
 troupe_hot_batch(troupe_shard devices/device_rows.cpp devices/device_table.cpp
   devices/execution_handler.cpp devices/execution_table.cpp devices/presence_tracker.cpp
   devices/timeline_store.cpp devices/device_codec.cpp devices/device_wire.cpp)

@@ -54,6 +54,7 @@ struct Presence {
   generation @7 :UInt32;
   life @8 :UInt32;
   timerAt @9 :Int64; # in the shard's time
+  earlyTimer @10 :Int64; # its timer row, if earlier; since cluster version 13
 }
 
 struct ShadowEntry {

@@ -76,6 +76,8 @@ struct SessionRow {
   grantedTo @16 :Common.ConnectOrder; # the CONNECT of that grant; may be null
   grantedElsewhereAt @17 :Int64 = 0x7fffffffffffffff; # to another process
   announced @18 :Common.Announcement; # null: unknown
+  # Since cluster version 13:
+  earlyTimer @19 :Int64 = 0x7fffffffffffffff; # the timer row, if before `expires`
 }
 
 struct FormerOwner {
@@ -92,6 +94,7 @@ struct FilterRow {
   holders @1 :UInt64; # how many hold it
   floor @2 :UInt64;   # sequence; nothing up to it is kept any more
   qos0Holders @3 :UInt32; # how many of them keep QoS 0; since cluster version 10
+  listedHolders @4 :Data; # some, each followed by U+0000; since cluster version 13
 }
 
 struct HolderRow {
@@ -198,6 +201,7 @@ struct PageRow {
   # Topic, properties and payload of each message, one behind the other.
   bytes @1 :Data;
   origins @2 :List(Data); # of each entry; null: no message has one
+  filter @3 :Data; # filter, U+0000, Share Name; since cluster version 13
 }
 
 struct MessageRow {

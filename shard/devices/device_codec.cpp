@@ -106,6 +106,7 @@ void write_device_part(device_wire::Device::Builder to,
   presence.setGeneration(x.presence.node.generation);
   presence.setLife(x.presence.node.life);
   presence.setTimerAt(x.presence.timer_at_ms);
+  presence.setEarlyTimer(x.presence.early_timer_ms);
   write_each(to.initShadows(size_of(x.shadows)), x.shadows,
              [](device_wire::ShadowEntry::Builder at,
                 const devices::shadow_entry& entry) {
@@ -139,7 +140,8 @@ devices::device read_device_part(device_wire::Device::Reader from,
      string_of(presence.getAddress()),
      presence.getOrder(),
      {presence.getGeneration(), presence.getLife()},
-     presence.getTimerAt()},
+     presence.getTimerAt(),
+     presence.getEarlyTimer()},
     read_elements(from.getShadows(), in,
                   [](device_wire::ShadowEntry::Reader entry) {
                     return devices::shadow_entry{string_of(entry.getName()),

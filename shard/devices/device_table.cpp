@@ -109,8 +109,8 @@ void device_table::replace(const devices::device* before,
   count_on_node(before, false);
 
   rows_.move_timer(timer_kind::missing, name,
-                   before != nullptr ? before->presence.timer_at_ms : 0,
-                   after != nullptr ? after->presence.timer_at_ms : 0);
+                   before != nullptr ? before->presence.armed_at_ms() : 0,
+                   after != nullptr ? after->presence.armed_at_ms() : 0);
 }
 
 void device_table::update_index(const std::string& from,

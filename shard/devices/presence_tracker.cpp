@@ -1,5 +1,6 @@
 #include "shard/devices/presence_tracker.hpp"
 
+#include "base/features/background.hpp"
 #include "base/features/registry.hpp"
 #include "devices/rotation.hpp"
 #include "devices/timeline_events.hpp"
@@ -123,7 +124,7 @@ void presence_tracker::set_online(const devices::device& before,
       now);
   presence.status = devices::presence_status::online;
   presence.missing = false;
-  presence.timer_at_ms = 0;
+  presence.set_timer(0, context_.has(base::features::lasting_timers));
   presence.connected_at_ms = change.at_ms;
   presence.address = change.detail;
   presence.order = std::max(presence.order, change.order);
@@ -168,8 +169,8 @@ void presence_tracker::set_offline(const devices::device& before,
   auto& presence = after.presence;
   presence.status = devices::presence_status::offline;
   presence.missing = false;
-  presence.timer_at_ms =
-    missing_after_s == 0 ? 0 : rows_.stored_ms(now) + missing_after_s * 1'000;
+  presence.set_timer(
+    missing_after_s == 0 ? 0 : rows_.stored_ms(now) + missing_after_s * 1'000, context_.has(base::features::lasting_timers));
   presence.disconnected_at_ms = change.at_ms;
   presence.disconnect_reason = change.detail;
   presence.order = std::max(presence.order, change.order);
@@ -190,9 +191,14 @@ void presence_tracker::set_offline(const devices::device& before,
 
 void presence_tracker::time_passed(const timer_key& due, time_point now) {
   const auto before = table_.find(due.of);
-  if (!before || before->presence.timer_at_ms != rows_.stored_ms(due.due))
+  if (!before || before->presence.armed_at_ms() != rows_.stored_ms(due.due))
     return;
   auto after = *before;
+  if (after.presence.early_timer_ms != 0) { // The device has returned since.
+    after.presence.set_timer(after.presence.timer_at_ms, false);
+    table_.replace(&*before, &after);
+    return;
+  }
   after.presence.timer_at_ms = 0;
   // The kind may have lost its limit since the timer was set.
   after.presence.missing =

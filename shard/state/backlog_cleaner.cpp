@@ -53,6 +53,7 @@ void backlog_cleaner::ask_to_clean(time_point now) {
     is_time_behind_ =
       wants.in_cluster && context_.applied.now < now - expiry_grace;
     wants.expiry_places = expiry_places_;
+    wants.hints = std::exchange(hints_, {});
   }
   for (const auto& [id, up_to] : std::exchange(to_clean_, {}))
     wants.filters.push_back({id, up_to});
@@ -83,6 +84,8 @@ void backlog_cleaner::answer(clean_finds&& found) {
   for (const auto& loss : std::exchange(found.discards, {}))
     context_.effects.discarded(loss);
   if (found.swept) {
+    sweep_ = false; // One that was asked for meanwhile must not follow at once.
+    hints_ = std::move(found.hints);
     pins_ = std::move(found.pins);
     tenant_bytes_ = std::move(found.tenant_bytes);
     expiry_places_ = std::move(found.expiry_places);

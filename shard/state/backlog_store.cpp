@@ -1,5 +1,6 @@
 #include "shard/state/backlog_store.hpp"
 
+#include "base/features/background.hpp"
 #include "shard/groups/group_dispatch.hpp"
 
 #include <algorithm>
@@ -209,6 +210,8 @@ void backlog_store::write_pages(row_writer& to) {
   std::map<std::uint32_t, open_page> pages;
   const auto write = [&](std::uint32_t id, open_page& x) {
     const auto last = x.page.entries.back().sequence;
+    if (context_.has(base::features::keyed_sweeps))
+      x.page.filter = filters_.at(id).name;
     to.page(id, last, &x.page);
     filters_.at(id).pages_up_to = last;
     context_.applied.backlog += x.page.entries.size();

@@ -3,14 +3,13 @@
 #include "storage/keys.hpp"
 
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <utility>
 
 namespace troupe::shard {
 
 namespace {
-
-constexpr std::size_t named_subscribers_max = 10'000;
 
 std::vector<std::uint32_t> filters_of_message(const shard_reader& in,
                                               std::uint64_t sequence) {
@@ -74,44 +73,6 @@ void count_in_pages(const shard_reader& in, std::uint32_t filter,
   count_ranges(sequences, ranges);
 }
 
-/// Takes the rows of filters, and then those of holders.
-class subscriber_target final : public row_target {
-public:
-  explicit subscriber_target(
-    const std::map<std::uint32_t, excess_messages>& excesses)
-    : excesses_(excesses) {}
-
-  void load_filter(filter_name&& name, const filter_row& row) override {
-    const auto excess = excesses_.find(row.id);
-    if (excess == excesses_.end())
-      return;
-    if (name.shared())
-      excess->second.add_losses({}, name, 0, found);
-    else
-      names_.emplace(row.id, std::move(name));
-  }
-  void load_holder_cursor(const std::string& client_id,
-                          std::uint64_t sequence) override {
-    client_id_ = client_id;
-    cursor_ = sequence;
-  }
-  void load_holder(const std::string& client_id, std::uint32_t filter,
-                   const holder_row& row) override {
-    if (const auto name = names_.find(filter); name != names_.end())
-      excesses_.at(filter).add_losses(
-        client_id, name->second,
-        std::max(row.start, client_id == client_id_ ? cursor_ : 0), found);
-  }
-
-  std::vector<discard> found;
-
-private:
-  const std::map<std::uint32_t, excess_messages>& excesses_;
-  std::map<std::uint32_t, filter_name> names_; ///< without the groups
-  std::string client_id_;                      ///< whose `cursor_` it is
-  std::uint64_t cursor_ = 0;
-};
-
 } // namespace
 
 std::vector<discard> count_owed(const shard_reader& in,
@@ -126,22 +87,6 @@ std::vector<discard> count_owed(const shard_reader& in,
     if (owed.found.count != 0)
       found.push_back(std::move(owed.found));
   return found;
-}
-
-std::vector<discard>
-name_subscribers(const shard_reader& in,
-                 const std::map<std::uint32_t, excess_messages>& excesses) {
-  if (excesses.empty())
-    return {};
-  subscriber_target target{excesses};
-  const auto prefix = storage::key_of(in.shard());
-  for (const auto family : {row_family::filter, row_family::holder})
-    in.scan(family, prefix, prefix,
-            [&](std::string_view key, std::string_view value) {
-              in.decode(family, key, value, target);
-              return target.found.size() < named_subscribers_max;
-            });
-  return std::move(target.found);
 }
 
 } // namespace troupe::shard

@@ -4,8 +4,6 @@
 #include "shard/state/discards.hpp"
 #include "shard/state/shard_reader.hpp"
 
-#include <cstdint>
-#include <map>
 #include <vector>
 
 namespace troupe::shard {
@@ -14,11 +12,5 @@ namespace troupe::shard {
 /// of each filter once, because many sessions of one filter may end together.
 std::vector<discard> count_owed(const shard_reader& in,
                                 std::vector<owed_messages> all);
-
-/// Names the subscribers that lose these messages, up to 10,000 of them.
-/// @param excesses  by filter; a group's has only its unfinished messages.
-std::vector<discard>
-name_subscribers(const shard_reader& in,
-                 const std::map<std::uint32_t, excess_messages>& excesses);
 
 } // namespace troupe::shard

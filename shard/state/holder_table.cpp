@@ -1,5 +1,8 @@
 #include "shard/state/holder_table.hpp"
 
+#include "base/features/background.hpp"
+#include "shard/state/paged_filters.hpp"
+
 #include <algorithm>
 #include <utility>
 
@@ -110,6 +113,8 @@ void holder_table::on(hold_command& x, time_point) {
             : &*held.all.insert(at, {row->row.id, {}, 0, false, false});
     one->row.start = context_.applied.sequence;
     ++filters_.change(*row).holders;
+    if (context_.has(base::features::keyed_sweeps))
+      list_holder(row->row, name, x.client_id, true);
     count_cursor(*row, *one, 0, held.done(*one));
   }
   if (x.client_id == declared_holder && row->shared())
@@ -190,6 +195,7 @@ void holder_table::remove_holder(const std::string& client_id,
   if (one->row.options.keeps_qos0)
     --filters_.change(row).qos0_holders;
   --filters_.change(row).holders;
+  list_holder(row.row, row.name, client_id, false);
   const bool is_unused = row.is_unused();
   if (is_unused && row.shared())
     groups_.remove(row, client_id);

@@ -1,116 +1,20 @@
 // Stored messages that can go, and for whom the others are kept.
 
-#include "shard/sink_names.hpp"
 #include "shard/state/discard_scan.hpp"
 #include "shard/state/expiry_scan.hpp"
+#include "shard/state/paged_filters.hpp"
 #include "shard/state/shard_reader.hpp"
 #include "shard/state/tenant_backlog.hpp"
 #include "storage/keys.hpp"
 
 #include <algorithm>
 #include <deque>
-#include <functional>
 #include <map>
 #include <unordered_map>
-#include <unordered_set>
 
 namespace troupe::shard {
 
 namespace {
-
-/// Who waits for the messages of one filter.
-struct waiting {
-  std::uint64_t done = 0;             ///< nobody needs what is not greater
-  std::uint64_t furthest = 0;         ///< somebody is done up to here
-  std::size_t count = 0;              ///< holders; a group is one
-  std::string client_id;              ///< whose `done` it is
-  std::vector<std::uint64_t> holders; ///< of each, ascending
-  std::uint64_t rules_done = ~std::uint64_t{0}; ///< of the slowest sink
-  std::vector<std::string> members;             ///< the first few holders
-  std::optional<group_row> group;
-
-  /// A group finishes its messages in any order, and one that it has not
-  /// finished must not keep all later ones on the disk.
-  bool is_finished(std::uint64_t sequence) const {
-    return group ? group->is_finished(sequence) : sequence <= done;
-  }
-  bool is_finished(const page_row& page) const {
-    return std::all_of(
-      page.entries.begin(), page.entries.end(),
-      [this](const auto& x) { return is_finished(x.sequence); });
-  }
-
-  /// How many still had to get a message.
-  std::size_t owed(std::uint64_t sequence) const {
-    if (group)
-      return is_finished(sequence) ? 0 : 1;
-    return static_cast<std::size_t>(
-      std::lower_bound(holders.begin(), holders.end(), sequence)
-      - holders.begin());
-  }
-  expiry_scan::need need_of(std::uint64_t sequence) const {
-    using need = expiry_scan::need;
-    if (is_finished(sequence))
-      return need::nobody;
-    return sequence > rules_done ? need::rule : need::clients;
-  }
-};
-
-/// Collects `waiting` out of the rows of holders and groups, for the filters
-/// that have pages. A shard may have millions of others.
-class waiting_target final : public row_target {
-public:
-  explicit waiting_target(std::unordered_set<std::uint32_t> filters)
-    : filters_(std::move(filters)) {}
-
-  void load_holder(const std::string& id, std::uint32_t filter,
-                   const holder_row& x) override {
-    if (!filters_.contains(filter))
-      return;
-    if (id != client_id_)
-      load_holder_cursor(id, 0);
-    const auto done = std::max(cursor_, x.start);
-    auto& of = found_[filter];
-    if (of.count++ == 0 || done < of.done) {
-      of.done = done;
-      of.client_id = id;
-    }
-    of.furthest = std::max(of.furthest, done);
-    of.holders.push_back(done);
-    if (is_sink_holder(id))
-      of.rules_done = std::min(of.rules_done, done);
-    if (of.members.size() < named_members_max)
-      of.members.push_back(id);
-  }
-  void load_holder_cursor(const std::string& id, std::uint64_t x) override {
-    client_id_ = id;
-    cursor_ = x;
-  }
-  void load_group(std::uint32_t filter, group_row&& x) override {
-    if (!filters_.contains(filter))
-      return;
-    auto& of = found_[filter];
-    of.done = x.open.empty() ? x.up_to : x.open.front() - 1;
-    of.furthest = of.done;
-    of.count = 1;
-    of.client_id.clear();
-    of.group = std::move(x);
-  }
-
-  std::unordered_map<std::uint32_t, waiting> take() {
-    for (auto& entry : found_)
-      std::sort(entry.second.holders.begin(), entry.second.holders.end());
-    return std::move(found_);
-  }
-
-private:
-  static constexpr std::size_t named_members_max = 5;
-
-  std::unordered_set<std::uint32_t> filters_;
-  std::unordered_map<std::uint32_t, waiting> found_;
-  std::string client_id_;
-  std::uint64_t cursor_ = 0;
-};
 
 void take(std::uint32_t filter, std::uint64_t last, const page_row& page,
           clean_finds& into) {
@@ -143,12 +47,14 @@ constexpr std::chrono::hours page_span{1};
 /// holders begin behind all there is, so what is found stays right.
 class sweep {
 public:
-  sweep(const shard_reader& in, const clean_wants& what, clean_finds& into)
+  sweep(const shard_reader& in, const clean_wants& what, clean_finds& into, bool may_summarize)
     : in_(in),
       what_(what),
-      into_(into) {}
+      into_(into),
+      filters_(in, what, may_summarize) {}
 
-  void run() {
+  /// @returns false if the result is void, because a summary would lose messages.
+  bool run() {
     const auto prefix = storage::key_of(in_.shard());
     into_.tenant_bytes = what_.tenants;
     // A message is written with its pages. In this order, the pages of each
@@ -156,7 +62,7 @@ public:
     const auto messages = in_.source().open(row_family::message, prefix);
     const auto pages = in_.source().open(row_family::backlog, prefix);
     // Opened before the cursors are read: what has come since is not seen.
-    read_waiting(prefix, *pages);
+    filters_.read(*pages, into_);
     for (messages->seek(prefix); messages->valid(); messages->next())
       look_at_message(messages->key(), messages->value());
     for (pages->seek(prefix); pages->valid();)
@@ -165,11 +71,12 @@ public:
     tell_pins();
     std::erase_if(into_.tenant_bytes,
                   [](const auto& entry) { return entry.second == 0; });
-    if (!into_.excesses.empty())
-      name_excesses(prefix);
-    for (auto& loss : name_subscribers(in_, given_up_))
-      into_.discards.push_back(std::move(loss));
+    std::erase_if(into_.excesses,
+                  [](const auto& x) { return x.name.filter.empty(); });
+    name_losses();
     into_.swept = true;
+    return std::ranges::none_of(
+      given_up_, [this](const auto& x) { return of(x.first).is_summary; });
   }
 
 private:
@@ -182,66 +89,18 @@ private:
     bool common;
   };
 
-  void read_waiting(const std::string& prefix, cursor& pages) {
-    std::unordered_set<std::uint32_t> with_pages;
-    for (pages.seek(prefix); pages.valid();) {
-      const auto id = storage::get<std::uint32_t>(pages.key(), 2);
-      with_pages.insert(id);
-      pages.seek(storage::end_of_prefix(storage::key_of(in_.shard(), id)));
+  void name_losses() {
+    std::vector<discard> losses;
+    for (const auto& [id, lost] : given_up_) {
+      const auto& filter = of(id);
+      if (filter.name.shared())
+        lost.add_losses({}, filter.name, 0, losses);
+      else if (filter.row)
+        for (const auto& [done, client_id] : filter.named)
+          if (losses.size() < paged_filter::named_max)
+            lost.add_losses(client_id, filter.name, done, losses);
     }
-    if (with_pages.empty())
-      return;
-    waiting_target all{std::move(with_pages)};
-    // Groups last: their holders have no cursors.
-    for (const auto family : {row_family::holder, row_family::group})
-      in_.scan(family, prefix, prefix,
-               [&](std::string_view key, std::string_view value) {
-                 in_.decode(family, key, value, all);
-                 return true;
-               });
-    filters_ = all.take();
-    if (what_.in_cluster)
-      read_floors(prefix);
-  }
-
-  void for_each_filter(
-    const std::string& prefix,
-    const std::function<void(filter_name&&, const filter_row&)>& f) const {
-    struct target final : row_target {
-      const std::function<void(filter_name&&, const filter_row&)>* tell;
-      void load_filter(filter_name&& name, const filter_row& x) override {
-        (*tell)(std::move(name), x);
-      }
-    } each;
-    each.tell = &f;
-    in_.scan(row_family::filter, prefix, prefix,
-             [&](std::string_view key, std::string_view value) {
-               in_.decode(row_family::filter, key, value, each);
-               return true;
-             });
-  }
-  /// A group's own row has what is given up.
-  void read_floors(const std::string& prefix) {
-    for_each_filter(prefix, [&](filter_name&& name, const filter_row& x) {
-      if (name.shared())
-        return;
-      const auto at = filters_.find(x.id);
-      if (at == filters_.end())
-        return;
-      at->second.done = std::max(at->second.done, x.floor);
-      at->second.furthest = std::max(at->second.furthest, x.floor);
-    });
-  }
-  void name_excesses(const std::string& prefix) {
-    std::unordered_map<std::uint32_t, clean_finds::excess*> by_id;
-    for (auto& x : into_.excesses)
-      by_id.emplace(x.filter, &x);
-    for_each_filter(prefix, [&](filter_name&& name, const filter_row& x) {
-      if (const auto at = by_id.find(x.id); at != by_id.end())
-        at->second->name = std::move(name);
-    });
-    std::erase_if(into_.excesses,
-                  [](const auto& x) { return x.name.filter.empty(); });
+    into_.discards.append_range(std::move(losses));
   }
 
   void count_expired() {
@@ -255,20 +114,14 @@ private:
     }
   }
 
-  const waiting& of(std::uint32_t filter) const {
-    static const waiting nobody = [] {
-      waiting x;
-      x.done = x.furthest = ~std::uint64_t{0};
-      return x;
-    }();
-    const auto at = filters_.find(filter);
-    return at == filters_.end() ? nobody : at->second;
+  const paged_filter& of(std::uint32_t filter) const {
+    return filters_.of(filter);
   }
   pin& pin_of(std::uint32_t filter) { return pins_[filter]; }
 
   /// Whether the newest message of a page was received before `x`. One that is
   /// gone already was. Finished messages are ignored, as they go at any age.
-  bool is_older(const page_row& page, const waiting& filter,
+  bool is_older(const page_row& page, const paged_filter& filter,
                 time_point x) const {
     const auto last = std::find_if(
       page.entries.rbegin(), page.entries.rend(),
@@ -358,6 +211,7 @@ private:
     }
     if (excess.up_to != 0) {
       excess.filter = id;
+      excess.name = filter.name;
       into_.excesses.push_back(std::move(excess));
     }
     into_.kept_bytes += sum.bytes;
@@ -375,7 +229,7 @@ private:
   /// What is in the pages from key `from` on: as the database guesses, from
   /// what it says of those before them.
   void estimate_rest(const std::string& from, const std::string& prefix,
-                     const waiting& filter, pin& sum) const {
+                     const paged_filter& filter, pin& sum) const {
     const auto bytes = [&](const std::string& begin, const std::string& end) {
       return static_cast<double>(
         in_.source().estimated_bytes(row_family::backlog, begin, end));
@@ -437,6 +291,8 @@ private:
       x.alone = filter.count == 1;
       if (filter.group)
         x.members = filter.members;
+      if (filter.name.shared())
+        x.group = "$share/" + filter.name.share_name + '/' + filter.name.filter;
       all.push_back(std::move(x));
     }
     const auto end =
@@ -445,27 +301,10 @@ private:
       all.begin(), end, all.end(),
       [](const auto& a, const auto& b) { return a.bytes > b.bytes; });
     all.erase(end, all.end());
-    name_groups();
     if (what_.owners_in == 0)
       return;
     for (auto& x : all)
       x.user = user_of(x.client_id);
-  }
-
-  /// It reads all filters, which small backlogs are not worth.
-  void name_groups() {
-    constexpr std::uint64_t bytes_min = std::uint64_t{64} << 10;
-    std::unordered_map<std::uint32_t, pin*> groups;
-    for (auto& x : into_.pins) // the largest comes first
-      if (x.client_id.empty() && (x.bytes >= bytes_min || !groups.empty()))
-        groups.emplace(x.filter, &x);
-    if (groups.empty())
-      return;
-    for_each_filter(storage::key_of(in_.shard()), [&](filter_name&& name,
-                                                      const filter_row& x) {
-      if (const auto at = groups.find(x.id); at != groups.end())
-        at->second->group = "$share/" + name.share_name + '/' + name.filter;
-    });
   }
 
   std::string user_of(const std::string& client_id) const {
@@ -481,12 +320,12 @@ private:
   const shard_reader& in_;
   const clean_wants& what_;
   clean_finds& into_;
+  paged_filters filters_;
   tenant_backlog tenants_{in_, into_.tenant_bytes};
   expiry_scan expiry_{in_, what_, into_,
                       [this](std::uint32_t filter, std::uint64_t sequence) {
                         return of(filter).need_of(sequence);
                       }};
-  std::unordered_map<std::uint32_t, waiting> filters_;
   std::unordered_map<std::uint32_t, pin> pins_;
   std::map<std::uint32_t, excess_messages> given_up_;
 };
@@ -496,11 +335,15 @@ private:
 clean_finds find_to_clean(const shard_reader& in, const clean_wants& what) {
   clean_finds found;
   found.discards = count_owed(in, what.owed);
-  if (what.sweep)
-    sweep{in, what, found}.run();
-  else
+  if (!what.sweep) {
     for (const auto& [filter, up_to] : what.filters)
       clean(in, filter, up_to, found);
+    return found;
+  }
+  // The disk quotas need the position of every holder.
+  if (auto quick = found; sweep{in, what, quick, what.owners_in == 0}.run())
+    return quick;
+  sweep{in, what, found, false}.run();
   return found;
 }
 

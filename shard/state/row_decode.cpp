@@ -162,6 +162,7 @@ session_row read_session(std::string_view value, const time_base& times) {
           std::make_shared<const claim_command>(read(from.getClaim(), in));
       x.claim_due = in.times.from_stored(from.getClaimDue());
       x.announced = read(from.getAnnounced());
+      x.early_timer = in.times.from_stored(from.getEarlyTimer());
       return x;
     });
 }
@@ -172,7 +173,7 @@ filter_row read_filter_row(std::string_view value, const time_base& times) {
       if (from.getId() == 0)
         throw record_error{"a filter has number 0"};
       return filter_row{from.getId(), from.getHolders(), from.getFloor(),
-                        from.getQos0Holders()};
+                        from.getQos0Holders(), std::string{chars_of(from.getListedHolders())}};
     });
 }
 
@@ -332,6 +333,10 @@ page_row read_page(std::string_view value, const time_base& times) {
       messages.end();
       if (x.entries.empty())
         throw record_error{"a page is empty"};
+      const auto name = chars_of(from.getFilter());
+      if (const auto end = name.find('\0'); end != std::string_view::npos)
+        x.filter = {std::string{name.substr(end + 1)},
+                    std::string{name.substr(0, end)}};
       return x;
     });
 }

@@ -289,17 +289,21 @@ std::string encode_row(const session_row& x, const time_base& times) {
     if (x.claim)
       write(to.initClaim(), *x.claim, times);
     to.setClaimDue(times.to_stored(x.claim_due));
+    to.setEarlyTimer(times.to_stored(x.early_timer));
     if (words(x.announced) != 0)
       write(to.initAnnounced(), x.announced);
   });
 }
 
 std::string encode_row(const filter_row& x) {
-  return build<wire::FilterRow>(0, [&](wire::FilterRow::Builder to) {
+  const auto& listed = x.listed_holders;
+  return build<wire::FilterRow>(data_words(listed.size()), [&](wire::FilterRow::Builder to) {
     to.setId(x.id);
     to.setHolders(x.holders);
     to.setFloor(x.floor);
     to.setQos0Holders(x.qos0_holders);
+    if (!listed.empty())
+      copy_to(to.initListedHolders(size_of(listed)), bytes_of(listed));
   });
 }
 
@@ -372,7 +376,10 @@ std::string encode_row(const page_row& x, const time_base& times) {
       bytes += message->properties().size() + message->payload().size();
       origin_words += data_words(message->origin().size());
     }
-  const auto size = list_words<wire::PageRow::Entry>(x.entries)
+  const auto name = x.filter.filter.empty()
+                      ? std::string{}
+                      : x.filter.filter + '\0' + x.filter.share_name;
+  const auto size = list_words<wire::PageRow::Entry>(x.entries) + data_words(name.size())
                     + (origin_words == 0 ? 0 : origin_words + x.entries.size());
   return build<wire::PageRow>(
     size + data_words(bytes), [&](wire::PageRow::Builder to) {
@@ -398,6 +405,8 @@ std::string encode_row(const page_row& x, const time_base& times) {
         entry.setPayloadSize(put(message->payload()));
         write_header(entry, *message, times);
       }
+      if (!name.empty())
+        copy_to(to.initFilter(size_of(name)), bytes_of(name));
       if (origin_words == 0)
         return;
       auto origins = to.initOrigins(list.size());

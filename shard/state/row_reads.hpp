@@ -136,6 +136,17 @@ struct backlog_finds {
   std::uint64_t up_to = 0; ///< if there are more: all up to here are looked at
 };
 
+/// What a sweep has found of a filter by reading all rows; see `paged_filters`.
+struct filter_hint {
+  filter_name name;
+  std::vector<std::string> holders; ///< of a summary: only the first few
+  std::string slowest;
+  std::uint64_t done = 0; ///< the position of `slowest`
+  std::uint64_t furthest = 0;
+  bool is_summary = false;
+};
+using filter_hints = std::map<std::uint32_t, filter_hint>; ///< by number
+
 /// Pages that every holder is done with.
 struct clean_wants {
   struct range {
@@ -143,7 +154,7 @@ struct clean_wants {
     std::uint64_t up_to = 0;
   };
   std::vector<range> filters;
-  /// Also all other rows without use: this reads a lot.
+  /// Also all other pages and messages without use.
   bool sweep = false;
   /// Whether the sweep deletes a message row that a group has finished out of
   /// order. Older programs report that as damage.
@@ -165,6 +176,7 @@ struct clean_wants {
   std::optional<time_point> expired_by{};
   /// `clean_finds::expiry_places` of the last sweep.
   std::map<std::uint32_t, std::uint64_t> expiry_places{};
+  filter_hints hints{}; ///< of the last sweep
 };
 struct clean_finds {
   /// The messages that one holder of a filter keeps from being cleaned away.
@@ -178,7 +190,7 @@ struct clean_finds {
     std::uint64_t common_bytes = 0;
     bool alone = true;   ///< nobody else holds the filter
     std::string user;    ///< `qualified_name`, if `owners_in` and known
-    std::string group{}; ///< `$share/NAME/FILTER`, unless all groups are small
+    std::string group{}; ///< `$share/NAME/FILTER`
     /// The first few durable members of a group, after its `declared_holder`.
     std::vector<std::string> members{};
   };
@@ -220,6 +232,8 @@ struct clean_finds {
   /// Where the search for them continues in long backlogs, by filter.
   std::map<std::uint32_t, std::uint64_t> expiry_places{};
   bool has_expiring = false; ///< The sweep has seen a Message Expiry Interval.
+  filter_hints hints{};
+  std::uint64_t scanned_rows = 0; ///< of filters and holders, not by key
 };
 
 using disk_wants =

@@ -112,7 +112,13 @@ struct session_row {
   latest_grant granted{};
   /// Of the owner. Until that is announced, it may be of a lost predecessor.
   announcement announced{};
+  /// The expiry's timer row is at this time, before `expires`, because a return
+  /// has left it in place; never: that row is at `expires`.
+  time_point early_timer = never;
 
+  time_point expiry_timer() const noexcept {
+    return std::min(early_timer, expires);
+  }
   bool holds_will(time_point now) const noexcept {
     return will != nullptr && will_held && now < will_due;
   }
@@ -149,6 +155,8 @@ struct filter_row {
   std::uint64_t floor =
     0; ///< nothing is kept up to here: see `give_up_command`
   std::uint32_t qos0_holders = 0; ///< those whose options have `keeps_qos0`
+  /// Some holders, each followed by U+0000; see `paged_filters`.
+  std::string listed_holders{};
 };
 
 /// That a session holds a filter.
@@ -247,6 +255,7 @@ struct page_row {
     message_ptr message; ///< null: in `message_row`
   };
   std::vector<entry> entries;
+  filter_name filter{}; ///< empty before cluster version 13
 };
 
 /// Its topic, payload and properties.

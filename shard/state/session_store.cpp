@@ -1,5 +1,6 @@
 #include "shard/state/session_store.hpp"
 
+#include "base/features/background.hpp"
 #include "base/replayed_features.hpp"
 #include "devices/changes.hpp"
 #include "devices/topics.hpp"
@@ -137,6 +138,17 @@ session_row* session_store::owned_row(const std::string& client_id,
   return &rows_.change(client_id);
 }
 
+bool session_store::moves_only_cursor(const checkpoint_command& x) const {
+  const auto* row = rows_.peek(x.client_id);
+  if (row == nullptr || !row->owned || row->epoch != x.epoch
+      || context_.options.shards != 1 || x.cursors.size() != 1)
+    return false;
+  const auto& record = *row->record;
+  return x.kept.empty() && x.retained.empty() && record.kept.empty()
+         && record.retained.empty() && record.outbound.empty()
+         && record.former_backlogs.empty();
+}
+
 void session_store::take_over(const std::string& client_id, session_row& row,
                               session_record& from) {
   // What was in flight is in the record now, below its cursors.
@@ -150,9 +162,11 @@ void session_store::take_over(const std::string& client_id, session_row& row,
 
 void session_store::arm(const std::string& client_id, session_row& row,
                         time_point session_row::* of, time_point due) {
-  const auto kind = of == &session_row::expires    ? timer_kind::session
-                    : of == &session_row::will_due ? timer_kind::will
-                                                   : timer_kind::claim;
+  if (of == &session_row::expires)
+    return set_expiry(client_id, row, due,
+                      context_.has(base::features::lasting_timers));
+  const auto kind =
+    of == &session_row::will_due ? timer_kind::will : timer_kind::claim;
   if (row.*of == due)
     return;
   if (row.*of != never)
@@ -160,6 +174,19 @@ void session_store::arm(const std::string& client_id, session_row& row,
   row.*of = due;
   if (due != never)
     context_.timers.add({due, kind, client_id});
+}
+
+void session_store::set_expiry(const std::string& client_id, session_row& row,
+                               time_point due, bool may_stay) {
+  const auto armed = row.expiry_timer();
+  row.expires = due;
+  row.early_timer = may_stay && armed < due ? armed : never;
+  if (row.expiry_timer() == armed)
+    return;
+  if (armed != never)
+    context_.timers.remove({armed, timer_kind::session, client_id});
+  if (due != never)
+    context_.timers.add({due, timer_kind::session, client_id});
 }
 
 /// @param row  to be changed.
@@ -216,7 +243,7 @@ void session_store::end(const std::string& client_id, time_point now,
     arm(client_id, row, &session_row::will_due, never);
   else
     publish_will(client_id, row, now);
-  arm(client_id, row, &session_row::expires, never);
+  set_expiry(client_id, row, never, false);
   if (row.record->published_qos2)
     for (std::size_t i = 0; i < context_.options.shards; ++i)
       outbox_.forward(static_cast<std::uint16_t>(i),

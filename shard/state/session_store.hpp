@@ -39,6 +39,9 @@ public:
   }
   /// Returns the row to be changed, if the owner of `epoch` still has it.
   session_row* owned_row(const std::string& client_id, std::uint64_t epoch);
+  /// Whether the checkpoint is the owner's, and would change nothing in the row
+  /// but the cursor, which the only shard's holder rows have too.
+  bool moves_only_cursor(const checkpoint_command& x) const;
   /// See `claim_granted::holds_applied`.
   bool are_holds_applied(const std::string& client_id) const {
     return !outbox_.has_holds_of(client_id);
@@ -49,6 +52,9 @@ public:
   /// Moves one deadline of a session: `expires`, `will_due` or `claim_due`.
   void arm(const std::string& client_id, session_row& row,
            time_point session_row::*of, time_point due);
+  /// Moves `expires`. @param may_stay  lets an earlier timer row stay in place.
+  void set_expiry(const std::string& client_id, session_row& row,
+                  time_point due, bool may_stay);
   void publish_will(const std::string& client_id, session_row& row,
                     time_point now);
   /// Ends a session that is not in the `owner_index` any more.

@@ -1,5 +1,6 @@
 #include "shard/state/shard_state_machine.hpp"
 
+#include "base/features/background.hpp"
 #include "base/features/expiry.hpp"
 #include "base/replayed_features.hpp"
 #include "protocol/hash.hpp"
@@ -100,6 +101,9 @@ void shard_state_machine::on(checkpoint_command& x, time_point now) {
   if (auto advance = advance_in(own, x);
       advance && context_.has(base::features::own_cursors)
       && sessions_.are_holds_applied(x.client_id)) {
+    if (context_.has(base::features::bare_cursors)
+        && sessions_.moves_only_cursor(x))
+      return on(*advance, now);
     auto* const row = sessions_.owned_row(x.client_id, x.epoch);
     if (row != nullptr && move_cursor(*row->record, {own, advance->sequence}))
       on(*advance, now);

@@ -8,7 +8,7 @@ troupe_suites(shard registry_test.cpp resident_table_test.cpp retained_scan_test
   sequence_table_test.cpp sessions_test.cpp shard_time_test.cpp slow_disk_test.cpp
   tables_test.cpp time_base_test.cpp timer_window_test.cpp owner_index_test.cpp
   held_wills_test.cpp timer_batch_test.cpp checksum_test.cpp version_test.cpp
-  wildcard_rows_test.cpp wildcard_set_test.cpp expiry_steps_test.cpp)
+  wildcard_rows_test.cpp wildcard_set_test.cpp expiry_steps_test.cpp background_test.cpp)
 troupe_suites(shard device_codec_test.cpp devices_test.cpp tenant_shares_test.cpp
   timeline_test.cpp discards_test.cpp group_grace_test.cpp
   group_queue_test.cpp member_room_test.cpp receipts_test.cpp streams_test.cpp audit_chains_test.cpp

@@ -336,6 +336,33 @@ BOOST_AUTO_TEST_CASE(a_device_goes_missing_and_a_rule_hears_of_it) {
   BOOST_TEST(counts_in(in, "1").missing == 0U);
 }
 
+BOOST_AUTO_TEST_CASE(a_return_leaves_the_timer_row_but_moves_the_deadline) {
+  device_shard in;
+  in.apply(put_kind{{"atm", 1, 60}});
+  in.put("a", settings_in("1"));
+  const auto timers_after_visit = [&in] {
+    in.apply(report_presence{
+      {presence_of(in, "a", true), presence_of(in, "a", false)}});
+    in.replica->snapshot();
+    return in.replica->disk.rows(shard::row_family::timer);
+  };
+  const auto first = timers_after_visit();
+  BOOST_TEST(first.size() == 1U);
+  in.replica->wait(30s);
+  BOOST_TEST((timers_after_visit() == first));
+  in.restart();
+  in.replica->wait(59s);
+  BOOST_TEST(counts_in(in, "1").missing == 0U);
+  in.replica->wait(1s);
+  BOOST_TEST(counts_in(in, "1").missing == 1U);
+  timers_after_visit();
+  in.apply(report_presence{{presence_of(in, "a", true)}});
+  in.replica->wait(60s);
+  in.replica->snapshot();
+  BOOST_TEST(counts_in(in, "1").missing == 0U);
+  BOOST_TEST(in.replica->disk.size(shard::row_family::timer) == 0U);
+}
+
 // ---- requests ---------------------------------------------------------------
 
 BOOST_AUTO_TEST_CASE(the_shard_checks_the_sender_of_a_request) {

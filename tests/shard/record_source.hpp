@@ -570,6 +570,7 @@ public:
     x.will_held = coin();
     x.granted = {time_or_never(), connect_order(), time_or_never()};
     x.announced = announcement();
+    x.early_timer = time_or_never();
     return x;
   }
   shard::filter_name filter_name() {
@@ -579,7 +580,7 @@ public:
   std::uint32_t filter_id() {
     return std::max(static_cast<std::uint32_t>(number()), 1U);
   }
-  shard::filter_row filter_row() { return {filter_id(), number(), number()}; }
+  shard::filter_row filter_row() { return {filter_id(), number(), number(), 0, coin() ? client_id() + '\0' : ""}; }
   shard::holder_row holder() {
     return {number(), options(), below(268'435'456)};
   }
@@ -620,6 +621,8 @@ public:
     for (const auto sequence : at)
       x.entries.push_back(
         {sequence, coin() ? message() : protocol::message_ptr{}});
+    if (coin())
+      x.filter = {coin() ? "pumps" : "", "plant/+"};
     return x;
   }
   shard::message_row stored() {

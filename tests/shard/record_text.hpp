@@ -342,7 +342,7 @@ public:
                  << x.expires << x.record << x.will << x.will_due << x.user
                  << x.owner << x.claim << x.claim_due << x.will_held
                  << x.granted.at << x.granted.to << x.granted.elsewhere_at
-                 << x.announced;
+                 << x.announced << x.early_timer;
   }
   record_text& operator<<(const shard::former_owners::one& x) {
     return *this << x.client << x.who << x.until << x.epoch;
@@ -351,7 +351,7 @@ public:
     return *this << x.share_name << x.filter;
   }
   record_text& operator<<(const shard::filter_row& x) {
-    return *this << x.id << x.holders << x.floor << x.qos0_holders;
+    return *this << x.id << x.holders << x.floor << x.qos0_holders << x.listed_holders;
   }
   record_text& operator<<(const shard::holder_row& x) {
     return *this << x.start << x.options << x.identifier;
@@ -387,7 +387,7 @@ public:
     return *this << x.sequence << x.message;
   }
   record_text& operator<<(const shard::page_row& x) {
-    return *this << x.entries;
+    return *this << x.entries << x.filter;
   }
   record_text& operator<<(const shard::message_row& x) {
     return *this << x.message << x.filters;

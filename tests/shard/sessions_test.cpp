@@ -102,8 +102,9 @@ BOOST_AUTO_TEST_CASE(mqtt5_3_1_2_5_a_kept_session_is_resumed) {
   BOOST_TEST(granted_record(shard).subscriptions.size() == 1U);
   BOOST_TEST(shard.effects.grants.back().incarnation == 1U); // the same life
   BOOST_TEST(shard.state.offline_count() == 0U);
-  BOOST_TEST(!shard.state.next_due());
   BOOST_TEST(shard.wait(1000s).empty()); // the old expiry is off
+  BOOST_TEST(*shard.state.keeps_session("c"));
+  BOOST_TEST(!shard.state.next_due());
 }
 
 BOOST_AUTO_TEST_CASE(a_session_is_the_users_who_made_it) {
