@@ -97,7 +97,7 @@ troupe_batch(troupe_actors node.cpp node_listeners.cpp clients/load_watch.cpp
   routing/shard_queries.cpp shards/query_runner.cpp shards/remote_users.cpp
   node_questions.cpp observation/alarm_board.cpp observation/metrics.cpp
   operations/client_subscriptions.cpp operations/operations_lookup.cpp
-  clients/events/event_reports.cpp shards/copied_files.cpp shards/node_storage.cpp
+  clients/events/event_reports.cpp shards/copied_files.cpp shards/node_storage.cpp shards/heap_walks.cpp
   routing/metadata/record_board.cpp routing/metadata/record_table.cpp shards/connack_barrier.cpp
   operations/session_replay.cpp routing/answer_box.cpp shards/reactor_calls.cpp
   operations/client_mover.cpp operations/delayed_messages.cpp operations/shard_barrier.cpp

@@ -300,9 +300,10 @@ void shard_check::load_session(const std::string& client_id,
         row_family::owned,
         shard::owned_key(shard_, shard::owner_key(x.index_node, client_id))))
     tell(client_id + " has an owner, but is not among those that have");
-  for (const auto& [due, kind] : {std::pair{x.will_due, timer_kind::will},
-                                  std::pair{x.expiry_timer(), timer_kind::session},
-                                  std::pair{x.claim_due, timer_kind::claim}})
+  for (const auto& [due, kind] :
+       {std::pair{x.will_due, timer_kind::will},
+        std::pair{x.expiry_timer(), timer_kind::session},
+        std::pair{x.claim_due, timer_kind::claim}})
     if (due != shard::never
         && !is_there(
           row_family::timer,

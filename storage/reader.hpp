@@ -12,8 +12,8 @@
 
 namespace troupe::storage {
 
-/// Gives the calling thread, for good, about a tenth of the share of a processor
-/// that others get. So it yields to them, but never starves.
+/// Gives the calling thread, for good, about a tenth of the share of a
+/// processor that others get. So it yields to them, but never starves.
 void lower_thread_priority() noexcept;
 
 /// Runs functions that read, in the order of the calls, on a thread of its
@@ -37,7 +37,8 @@ public:
   /// Any thread.
   void post(work what) { queue_.push(std::move(what)); }
   /// For a posted function: runs `what` on a thread of low priority, and waits.
-  /// That thread never takes the lock of a queue, on which a reactor could wait.
+  /// That thread never takes the lock of a queue, on which a reactor could
+  /// wait.
   /// @throws what it has thrown.
   void run_at_low_priority(const work& what);
   /// Runs all queued functions and ends the thread. Not from it.

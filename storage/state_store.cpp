@@ -88,7 +88,8 @@ void shape_levels(std::string_view name, rocksdb::ColumnFamilyOptions& family) {
   family.max_bytes_for_level_base = (is_queue ? 256 : 16) * mib;
   family.target_file_size_base = (is_queue ? 32 : 8) * mib;
   // A scan has to pass each deleted row, so files with many are compacted soon.
-  // In the fleet's families that costs much, and the log waits for no such scan.
+  // In the fleet's families that costs much, and the log waits for no such
+  // scan.
   const bool is_looked_up = name == "applied" || name == "session"
                             || name == "filter" || name == "holder";
   const auto deletions = is_looked_up ? 8 * many_deletions : many_deletions;

@@ -251,7 +251,8 @@ bool state_writer::flush_if_full(std::size_t written) {
   db_->GetAggregatedIntProperty(rocksdb::DB::Properties::kCurSizeActiveMemTable,
                                 &size);
   // A family that is never flushed would keep all write-ahead logs.
-  return std::max<std::uint64_t>(size, logged_bytes_) < options_.memtable_bytes || begin_flush();
+  return std::max<std::uint64_t>(size, logged_bytes_) < options_.memtable_bytes
+         || begin_flush();
 }
 
 bool state_writer::begin_flush() {

@@ -26,7 +26,7 @@ struct state_task {
   std::size_t bytes = 0;        ///< of `rows`; set by `push`
   bool flushes = false;         ///< begins a flush, before `call`
   std::function<std::vector<row>()> derive{}; ///< if set, it makes the `rows`
-  bool drops_deletions = false; ///< see `drop_deletions_soon`
+  bool drops_deletions = false;               ///< see `drop_deletions_soon`
 };
 
 /// Carries out tasks in order, syncs now and then, tells. Borrows its
@@ -74,7 +74,8 @@ private:
   bool replace(const state_task& task);
   bool flush_if_full(std::size_t written);
   bool begin_flush();
-  bool flush_families(const std::vector<rocksdb::ColumnFamilyHandle*>& families);
+  bool
+  flush_families(const std::vector<rocksdb::ColumnFamilyHandle*>& families);
   bool flush_deletions();
   bool sync();
   void fail(const std::string& what);

@@ -1,5 +1,6 @@
 #include "actors/shards/node_storage.hpp"
 
+#include "actors/shards/heap_walks.hpp"
 #include "actors/shards/reactor.hpp"
 #include "actors/shards/shard_actor.hpp"
 #include "base/replayed_features.hpp"
@@ -13,7 +14,6 @@
 #include <cassert>
 #include <chrono>
 #include <ctime>
-#include <malloc.h>
 #include <map>
 #include <sstream>
 
@@ -235,7 +235,7 @@ void node_storage::erase_rows(std::uint16_t shard, std::function<void()> done) {
         return write_failed(e.what());
       }
       state_.compact(shard, stopping_);
-      return_memory();
+      return_memory(*shared_);
       done();
     });
   });
@@ -381,13 +381,22 @@ void node_storage::read(std::uint16_t shard, shard::disk_wants&& what) {
                : is_search      ? for_searches_
                                 : readers_[shard % readers_.size()];
   if (shard == 0 && clean != nullptr && clean->sweep)
-    from.post([] { return_memory(); });
-  from.post([this, shard, wants = std::move(what)] {
+    from.post([this] { return_memory(*shared_); });
+  // While the disk is getting full, a sweep is as urgent as the messages.
+  const bool may_yield =
+    clean != nullptr && clean->sweep && clean->owners_in == 0;
+  from.post([this, shard, may_yield, wants = std::move(what)] {
     try {
-      const shard::stored_rows rows{state_};
-      auto found = std::make_shared<shard::disk_finds>(
-        shard::find(rows, shard, times_, wants,
-                    [this, shard](auto parts) { run_parts(shard, parts); }));
+      auto found = std::make_shared<shard::disk_finds>();
+      const auto find = [&] {
+        *found =
+          shard::find(shard::stored_rows{state_}, shard, times_, wants,
+                      [this, shard](auto parts) { run_parts(shard, parts); });
+      };
+      if (may_yield)
+        for_cleaning_.run_at_low_priority(find);
+      else
+        find();
       if (has_unreadable_retained(*found)) {
         if (const storage::damage_error cause{state_.damage(), true};
             !tolerates(cause))
@@ -468,14 +477,6 @@ std::uint64_t node_storage::cache_bytes() const {
   const auto log = log_.memory();
   const auto state = state_.memory();
   return log.memtables + log.cache + state.memtables + state.cache;
-}
-
-/// What was freed in many places stays with the process otherwise.
-void node_storage::return_memory() {
-  constexpr std::size_t enough = std::size_t{64} << 20;
-  if (const auto heap = ::mallinfo2();
-      heap.fordblks > enough && heap.fordblks > heap.uordblks / 4)
-    ::malloc_trim(0);
 }
 
 void node_storage::fail(std::string_view what) const {

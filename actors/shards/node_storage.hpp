@@ -175,7 +175,6 @@ private:
   /// On the shard's reader, which the other readers help.
   void run_parts(std::uint16_t shard,
                  std::span<const std::function<void()>> parts);
-  static void return_memory();
 
   bool stepped_;
   bool trims_; ///< the log itself: nobody else needs it

@@ -12,9 +12,18 @@ namespace {
 /// How often it is looked who has too much while the disk is getting full.
 constexpr std::chrono::milliseconds scarce_sweep{1'000};
 
+/// An ordinary sweep that had to read the whole fleet rests so long for each
+/// row.
+constexpr std::chrono::microseconds rest_per_scanned_row{50};
+
 bool is_scarce(const node_storage& disk) {
   return disk.space() != storage::space_level::enough
          || disk.quota_space() != storage::space_level::enough;
+}
+
+std::chrono::milliseconds interval_of(const node_storage& disk) {
+  const auto usual = disk.options().sweep_interval;
+  return is_scarce(disk) ? std::min(usual, scarce_sweep) : usual;
 }
 
 } // namespace
@@ -45,9 +54,7 @@ void sweeper::sweep() {
   earliest_sweep_ = sweep_began_ + scarce_sweep;
   usable_bytes_ = replica_.storage()->quota_bytes();
   const bool scarce = is_scarce(*replica_.storage());
-  const auto interval = replica_.storage()->options().sweep_interval;
-  sweep_at_ =
-    sweep_began_ + (scarce ? std::min(interval, scarce_sweep) : interval);
+  sweep_at_ = sweep_began_ + interval_of(*replica_.storage());
   // The first shard also has freed memory given back. Without another sweep,
   // the lists would still show a backlog that has been delivered.
   if (replica_.state().has_backlog() || !replica_.state().pins().empty()
@@ -71,7 +78,12 @@ sweeper::note_answer(const shard::disk_finds& found) {
   const auto rested = now + 10 * (now - sweep_began_);
   earliest_sweep_ =
     std::max<shard::time_point>(sweep_began_ + scarce_sweep, rested);
-  sweep_at_ = std::max(sweep_at_, rested);
+  // The interval counts from the end, so a late sweep has no immediate
+  // successor.
+  const auto scan_rest = std::chrono::duration_cast<std::chrono::milliseconds>(
+    rest_per_scanned_row * clean->scanned_rows);
+  sweep_at_ = std::max<std::chrono::steady_clock::time_point>(
+    {now + interval_of(*replica_.storage()), now + scan_rest, rested});
   return clean->kept_bytes;
 }
 

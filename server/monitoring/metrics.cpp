@@ -1,5 +1,6 @@
 #include "server/monitoring/metrics.hpp"
 
+#include "actors/shards/heap_walks.hpp"
 #include "actors/streams/stream_budget.hpp"
 #include "base/version.hpp"
 #include "server/backup/backup_metrics.hpp"
@@ -15,6 +16,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <atomic>
 #include <cmath>
 
 namespace troupe::server {
@@ -574,7 +576,9 @@ void add_process(metric_table& to) {
   constexpr auto gauge = metric_type::gauge;
   to.add("process_resident_memory_bytes", gauge, "Memory in use",
          [](const observation& of) { return of.process.resident_bytes; });
-  to.add("process_heap_bytes", gauge, "Memory that was allocated and not freed",
+  to.add("process_heap_bytes", gauge,
+         "Memory that was allocated and not freed. Measuring it stops the node "
+         "briefly, so a large node repeats the last value while messages flow",
          [](const observation& of) { return of.process.heap_bytes; });
   to.add("process_virtual_memory_bytes", gauge, "Address space in use",
          [](const observation& of) { return of.process.virtual_bytes; });
@@ -605,12 +609,16 @@ void add_process(metric_table& to) {
 
 observation observe(actors::node& of) {
   observation x{of.count_all(),
-                figures_of_this_process(),
+                figures_without_heap(),
                 of.uptime(),
                 of.hops(),
                 of.load(),
                 {},
                 {}};
+  static std::atomic<std::uint64_t> heap_bytes{x.process.resident_bytes};
+  if (const auto measured = actors::measure_heap(of.shared()))
+    heap_bytes.store(*measured);
+  x.process.heap_bytes = heap_bytes.load();
   for (const auto& one : of.alarms().active())
     x.alarms.push_back(one.name);
   x.stream_read_bytes = of.shared().stream_memory->used();

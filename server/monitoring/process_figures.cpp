@@ -2,7 +2,6 @@
 
 #include <filesystem>
 #include <fstream>
-#include <malloc.h>
 #include <string>
 #include <sys/resource.h>
 #include <sys/stat.h>
@@ -26,13 +25,6 @@ std::uint64_t resident_bytes() {
            ? resident_pages
                * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE))
            : 0;
-}
-
-process_figures figures_of_this_process() {
-  auto x = figures_without_heap();
-  const auto heap = ::mallinfo2();
-  x.heap_bytes = heap.uordblks + heap.hblkhd;
-  return x;
 }
 
 process_figures figures_without_heap() {

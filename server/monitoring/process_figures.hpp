@@ -17,9 +17,7 @@ struct process_figures {
   std::uint64_t max_files = 0;
 };
 
-/// Reads /proc and asks the system; any thread.
-process_figures figures_of_this_process();
-/// Measuring the heap stops all threads that allocate, for milliseconds.
+/// Reads /proc and asks the system; any thread. See `actors::measure_heap`.
 process_figures figures_without_heap();
 
 /// Bytes of memory in use, without the rest. 0: the system does not say.

@@ -142,7 +142,8 @@ void device_registry::reset_missing(devices::device& subject,
     subject.settings.enabled && after_s != 0
     && presence.status == devices::presence_status::offline;
   presence.missing = false;
-  presence.set_timer(is_expected ? rows_.stored_ms(now) + after_s * 1'000 : 0, false);
+  presence.set_timer(is_expected ? rows_.stored_ms(now) + after_s * 1'000 : 0,
+                     false);
 }
 
 void device_registry::disconnect(const devices::device& subject) {

@@ -26,17 +26,17 @@ std::array<std::string, 4> index_keys(const devices::device* device,
   if (device == nullptr)
     return {};
   const auto& name = device->name;
-  return {
-    has_moved
-      ? devices::row_key(row_kind::group_index, device->settings.group, name)
-      : std::string{},
-    has_moved
-      ? devices::row_key(row_kind::kind_index, device->settings.kind, name)
-      : std::string{},
-    is_online(device) ? devices::row_key(
-      row_kind::online_index, devices::key_part(device->presence.node), name)
-                      : std::string{},
-    devices::expiry_index_key(*device)};
+  return {has_moved ? devices::row_key(row_kind::group_index,
+                                       device->settings.group, name)
+                    : std::string{},
+          has_moved ? devices::row_key(row_kind::kind_index,
+                                       device->settings.kind, name)
+                    : std::string{},
+          is_online(device)
+            ? devices::row_key(row_kind::online_index,
+                               devices::key_part(device->presence.node), name)
+            : std::string{},
+          devices::expiry_index_key(*device)};
 }
 
 void apply_difference(devices::device_counts& counts,

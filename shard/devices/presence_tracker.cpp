@@ -170,7 +170,8 @@ void presence_tracker::set_offline(const devices::device& before,
   presence.status = devices::presence_status::offline;
   presence.missing = false;
   presence.set_timer(
-    missing_after_s == 0 ? 0 : rows_.stored_ms(now) + missing_after_s * 1'000, context_.has(base::features::lasting_timers));
+    missing_after_s == 0 ? 0 : rows_.stored_ms(now) + missing_after_s * 1'000,
+    context_.has(base::features::lasting_timers));
   presence.disconnected_at_ms = change.at_ms;
   presence.disconnect_reason = change.detail;
   presence.order = std::max(presence.order, change.order);

@@ -48,8 +48,8 @@ private:
   std::vector<clean_finds::pin> pins_;
   std::map<std::uint32_t, std::uint64_t> expiry_places_; ///< see `clean_finds`
   filter_hints hints_;
-  tenant_counts sweep_tenants_;                          ///< for the next sweep
-  tenant_counts tenant_bytes_; ///< as of the last sweep
+  tenant_counts sweep_tenants_; ///< for the next sweep
+  tenant_counts tenant_bytes_;  ///< as of the last sweep
   cleaning cleaning_ = cleaning::idle;
   std::uint64_t cleaned_with_ = 0; ///< applied index; 0: not yet
   bool sweep_ = false;

@@ -167,7 +167,7 @@ void paged_filters::read_by_key(std::uint32_t id, paged_filter& filter) {
 void paged_filters::find_holders(std::uint32_t id, paged_filter& filter) {
   const auto& row = *filter.row;
   std::set<std::string_view> candidates{std::from_range,
-                                   parts_of(filter.name.filter, '/')};
+                                        parts_of(filter.name.filter, '/')};
   candidates.insert_range(parts_of(row.listed_holders, '\0'));
   if (const auto hint = what_.hints.find(id); hint != what_.hints.end()) {
     if (hint->second.is_summary && row.holders > hinted_holders_max) {

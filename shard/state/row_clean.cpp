@@ -47,13 +47,15 @@ constexpr std::chrono::hours page_span{1};
 /// holders begin behind all there is, so what is found stays right.
 class sweep {
 public:
-  sweep(const shard_reader& in, const clean_wants& what, clean_finds& into, bool may_summarize)
+  sweep(const shard_reader& in, const clean_wants& what, clean_finds& into,
+        bool may_summarize)
     : in_(in),
       what_(what),
       into_(into),
       filters_(in, what, may_summarize) {}
 
-  /// @returns false if the result is void, because a summary would lose messages.
+  /// @returns false if the result is void, because a summary would lose
+  /// messages.
   bool run() {
     const auto prefix = storage::key_of(in_.shard());
     into_.tenant_bytes = what_.tenants;

@@ -173,7 +173,8 @@ filter_row read_filter_row(std::string_view value, const time_base& times) {
       if (from.getId() == 0)
         throw record_error{"a filter has number 0"};
       return filter_row{from.getId(), from.getHolders(), from.getFloor(),
-                        from.getQos0Holders(), std::string{chars_of(from.getListedHolders())}};
+                        from.getQos0Holders(),
+                        std::string{chars_of(from.getListedHolders())}};
     });
 }
 

@@ -37,8 +37,8 @@ void write_queue_leases(capnp::List<wire::GroupQueue::Lease>::Builder to,
 }
 
 std::size_t queue_words(const group_queue_row& x) {
-  return words_of<
-           wire::GroupQueue> + list_words<wire::GroupQueue::Taker>(x.takers)
+  return words_of<wire::GroupQueue>
+         + list_words<wire::GroupQueue::Taker>(x.takers)
          + list_words<wire::GroupQueue::Range>(x.waiting)
          + list_words<wire::GroupQueue::Lease>(x.leases)
          + list_words<wire::GroupQueue::Lease>(x.returned);
@@ -297,14 +297,15 @@ std::string encode_row(const session_row& x, const time_base& times) {
 
 std::string encode_row(const filter_row& x) {
   const auto& listed = x.listed_holders;
-  return build<wire::FilterRow>(data_words(listed.size()), [&](wire::FilterRow::Builder to) {
-    to.setId(x.id);
-    to.setHolders(x.holders);
-    to.setFloor(x.floor);
-    to.setQos0Holders(x.qos0_holders);
-    if (!listed.empty())
-      copy_to(to.initListedHolders(size_of(listed)), bytes_of(listed));
-  });
+  return build<wire::FilterRow>(
+    data_words(listed.size()), [&](wire::FilterRow::Builder to) {
+      to.setId(x.id);
+      to.setHolders(x.holders);
+      to.setFloor(x.floor);
+      to.setQos0Holders(x.qos0_holders);
+      if (!listed.empty())
+        copy_to(to.initListedHolders(size_of(listed)), bytes_of(listed));
+    });
 }
 
 std::string encode_row(const holder_row& x) {
@@ -379,7 +380,8 @@ std::string encode_row(const page_row& x, const time_base& times) {
   const auto name = x.filter.filter.empty()
                       ? std::string{}
                       : x.filter.filter + '\0' + x.filter.share_name;
-  const auto size = list_words<wire::PageRow::Entry>(x.entries) + data_words(name.size())
+  const auto size = list_words<wire::PageRow::Entry>(x.entries)
+                    + data_words(name.size())
                     + (origin_words == 0 ? 0 : origin_words + x.entries.size());
   return build<wire::PageRow>(
     size + data_words(bytes), [&](wire::PageRow::Builder to) {

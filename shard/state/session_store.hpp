@@ -51,7 +51,7 @@ public:
                  session_record& from);
   /// Moves one deadline of a session: `expires`, `will_due` or `claim_due`.
   void arm(const std::string& client_id, session_row& row,
-           time_point session_row::*of, time_point due);
+           time_point session_row::* of, time_point due);
   /// Moves `expires`. @param may_stay  lets an earlier timer row stay in place.
   void set_expiry(const std::string& client_id, session_row& row,
                   time_point due, bool may_stay);

@@ -580,7 +580,10 @@ public:
   std::uint32_t filter_id() {
     return std::max(static_cast<std::uint32_t>(number()), 1U);
   }
-  shard::filter_row filter_row() { return {filter_id(), number(), number(), 0, coin() ? client_id() + '\0' : ""}; }
+  shard::filter_row filter_row() {
+    return {filter_id(), number(), number(), 0,
+            coin() ? client_id() + '\0' : ""};
+  }
   shard::holder_row holder() {
     return {number(), options(), below(268'435'456)};
   }

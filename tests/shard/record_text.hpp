@@ -33,7 +33,8 @@ public:
     return *this;
   }
   template <class T>
-  requires std::is_enum_v<T> record_text& operator<<(T x) {
+    requires std::is_enum_v<T>
+  record_text& operator<<(T x) {
     return *this << static_cast<int>(x);
   }
   record_text& operator<<(protocol::time_point x) {
@@ -351,7 +352,8 @@ public:
     return *this << x.share_name << x.filter;
   }
   record_text& operator<<(const shard::filter_row& x) {
-    return *this << x.id << x.holders << x.floor << x.qos0_holders << x.listed_holders;
+    return *this << x.id << x.holders << x.floor << x.qos0_holders
+                 << x.listed_holders;
   }
   record_text& operator<<(const shard::holder_row& x) {
     return *this << x.start << x.options << x.identifier;
