@@ -111,6 +111,10 @@ public:
   /// Has `what` run on a thread that may wait for the disk, and that shards do
   /// not wait for. It must not throw. Any thread.
   void run_later(std::function<void()> what);
+  /// Within a function of `run_later`; see `reader::run_at_low_priority`.
+  void run_at_low_priority(const std::function<void()>& what) {
+    for_nodes_.run_at_low_priority(what);
+  }
   /// Runs `what` on a thread that reads rows, other than the shard's own. It
   /// must be short, and must not throw.
   void run_soon(std::uint16_t shard, std::function<void()> what);

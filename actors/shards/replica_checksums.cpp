@@ -37,7 +37,10 @@ void replica_checksums::continue_later(
     if (!find(shard, round))
       return;
     try {
-      if (rows->step(checksum_step_bytes))
+      bool is_complete = false;
+      disk_.run_at_low_priority(
+        [&] { is_complete = rows->step(checksum_step_bytes); });
+      if (is_complete)
         finish(shard, round, rows->result(), {});
       else
         continue_later(shard, round, std::move(rows));
