@@ -11,7 +11,6 @@ troupe_hot_batch(troupe_actor_logic clients/login/auth_exchange.cpp clients/conn
   observation/slow_subscriptions.cpp observation/trace_event.cpp observation/trace_rules.cpp
   observation/tracer.cpp observation/largest_queues.cpp routing/operator_questions.cpp
   routing/reclaimer.cpp routing/subscriber_list.cpp observation/hop_histogram.cpp
-  clients/access/known_logins.cpp
   clients/access/admission.cpp routing/subscription_index.cpp quotas/backlog_shares.cpp
   clients/groups/consumer_relief.cpp clients/groups/line_credit.cpp clients/groups/stall_detector.cpp
   shards/proposal_pacer.cpp clients/connection/read_ahead.cpp clients/connection/client_deviations.cpp

@@ -26,7 +26,7 @@ troupe_batch(troupe_shard alignment/mismatch_report.cpp alignment/mismatch_scan.
   state/checksum_scan.cpp state/tenant_backlog.cpp state/expiry_scan.cpp version_record.cpp
   audit/audit_format.cpp audit/audit_search.cpp audit/audit_store.cpp
   split/split_record.cpp split/split_size.cpp split/split_progress.cpp split/group_gates.cpp
-  split/row_division.cpp split/device_division.cpp)
+  split/row_division.cpp split/device_division.cpp state/login_marks.cpp)
 # The parts of the state machine share a batch, so calls between them are inlined.
 troupe_hot_batch(troupe_shard state/shard_state_machine.cpp state/backlog_cleaner.cpp
   state/backlog_reader.cpp state/backlog_store.cpp groups/cluster_groups.cpp

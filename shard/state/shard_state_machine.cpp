@@ -2,10 +2,12 @@
 
 #include "base/features/background.hpp"
 #include "base/features/expiry.hpp"
+#include "base/features/logins.hpp"
 #include "base/replayed_features.hpp"
 #include "protocol/hash.hpp"
 #include "shard/audit/audit_format.hpp"
 #include "shard/state/client_presence.hpp"
+#include "shard/state/login_marks.hpp"
 #include "shard/state/record_cursors.hpp"
 #include "shard/streams/stream_codec.hpp"
 #include "shard/will_queue.hpp"
@@ -438,6 +440,15 @@ void shard_state_machine::on(put_record_command& x, time_point at) {
   if (x.key == audit_batch_key && x.value
       && context_.has(base::features::audit_chains))
     return append_audit_batch(*x.value, at);
+  if (x.key == added_logins_key && x.value
+      && context_.has(base::features::added_logins)) {
+    const shared_record added{++context_.applied.last_epoch, *x.value};
+    records_.add_logins(added);
+    context_.effects.record_changed(x.key, &added);
+    if (x.token != 0)
+      context_.effects.record_put(x.token, true, added.revision);
+    return;
+  }
   const bool has_streams = x.key == streams_record;
   if (has_streams && context_.options.shard != shared_records::shard)
     return define_streams(x, at);

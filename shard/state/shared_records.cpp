@@ -1,5 +1,7 @@
 #include "shard/state/shared_records.hpp"
 
+#include "shard/state/login_marks.hpp"
+
 #include <utility>
 
 namespace troupe::shard {
@@ -26,6 +28,10 @@ shared_records::outcome shared_records::put(const put_record_command& x,
   if (has_disk_)
     changed_.insert(x.key);
   return outcome::changed;
+}
+
+void shared_records::add_logins(const shared_record& added) {
+  shard::add_logins(all_, added, has_disk_ ? &changed_ : nullptr);
 }
 
 void shared_records::load(std::string&& key, shared_record&& x) {

@@ -37,6 +37,8 @@ public:
   };
   /// @param revision  that the record is to have: greater than all before.
   outcome put(const put_record_command& x, std::uint64_t revision);
+  /// See `shard::add_logins`.
+  void add_logins(const shared_record& added);
   /// From the disk.
   void load(std::string&& key, shared_record&& x);
 

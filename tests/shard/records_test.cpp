@@ -1,6 +1,7 @@
 // Records that all nodes share.
 
 #include "shard/sink_names.hpp"
+#include "shard/state/login_marks.hpp"
 #include "tests/shard/row_store.hpp"
 #include "tests/shard/test_cluster.hpp"
 
@@ -76,6 +77,22 @@ BOOST_AUTO_TEST_CASE(records_are_part_of_the_state) {
   again->snapshot();
   BOOST_TEST(again->started_again()->state.records().all().size() == 2U);
   BOOST_TEST((*again)(put("d", "x", 0)).back() == "put 7 done 5");
+}
+
+BOOST_AUTO_TEST_CASE(added_logins_are_reported_alone_and_stored_in_buckets) {
+  durable_shard shard{first};
+  constexpr auto any = put_record_command::any;
+  shard(put("logins/add", "\1\1abcd\1\2efgh", any));
+  shard.snapshot();
+  BOOST_TEST(shard(put("logins/add", "\1\1ijklrest", any))
+               == (lines{"record logins/add 2 \1\1ijklrest", "put 7 done 2"}),
+             each);
+  const auto again = shard.started_again();
+  const auto& all = again->state.records();
+  BOOST_TEST(all.find(added_logins_key) == nullptr);
+  BOOST_TEST_REQUIRE(all.all().size() == 2U);
+  BOOST_TEST(all.find("logins/257/new")->value == "abcdijkl");
+  BOOST_TEST(all.find("logins/258/new")->revision == 1U);
 }
 
 BOOST_AUTO_TEST_CASE(holds_go_with_a_record_that_changes_whoever_crashes) {

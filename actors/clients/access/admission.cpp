@@ -71,6 +71,11 @@ bool admission::knows(const auth::identity& who) const {
   return known_ && known_->has_client(seen{who}.login);
 }
 
+void admission::vouch_for(const auth::identity& who) {
+  if (known_)
+    known_->vouch_for(seen{who}.login);
+}
+
 bool admission::is_new_guess(const auth::identity& who, std::uint64_t guess) {
   const seen x{who};
   const std::lock_guard lock(mutex_);

@@ -45,6 +45,8 @@ public:
                                                   clock_time now);
   /// Whether this client has logged in from its address before, on any node.
   bool knows(const auth::identity& who) const;
+  /// As `known_logins::vouch_for`.
+  void vouch_for(const auth::identity& who);
   /// As `guard::is_new_guess`. Only a new one is a case for `failed`.
   bool is_new_guess(const auth::identity& who, std::uint64_t guess);
   /// @returns whom this one locked out.

@@ -144,7 +144,18 @@ private:
     finish(login, login_answer::failed(failure.what()));
   }
 
+  /// Lockouts spare a device at the address of its last connection.
+  void vouch_for(const auth::credentials& shown, const devices::device& known) {
+    const auto& last = known.presence.address;
+    if (!shown.password || last.empty() || last != shown.who.peer.address())
+      return;
+    auto who = shown.who.view();
+    who.user_name = who.client_id = known.name;
+    node_.admission.vouch_for(auth::lockout_identity{who, {}, name()}.view());
+  }
+
   void verify(attempt login, const devices::device& known) {
+    vouch_for(*login.shown, known);
     if (known.presence.status == devices::presence_status::never
         && known.name == login.shown->who.client_id)
       login.reserved_by = known.settings.tenant;

@@ -3,33 +3,7 @@
 
 #include "auth/guard.hpp"
 
-#include <cstddef>
-#include <cstdint>
-#include <string>
-#include <utility>
-
 namespace troupe::actors {
-
-/// The value of one record: marks of four bytes, the oldest first.
-class login_bucket {
-public:
-  static constexpr std::size_t marks_max = 1'024;
-
-  explicit login_bucket(std::string bytes) : bytes_(std::move(bytes)) {}
-
-  bool has(std::uint32_t mark) const noexcept { return find(mark) != none; }
-  /// Whether the mark is missing, or among the next that will be dropped.
-  bool needs(std::uint32_t mark) const noexcept;
-  /// Makes it the newest mark. A full bucket drops its oldest.
-  void add(std::uint32_t mark);
-  const std::string& bytes() const noexcept { return bytes_; }
-
-private:
-  static constexpr auto none = std::string::npos;
-  std::size_t find(std::uint32_t mark) const noexcept;
-
-  std::string bytes_;
-};
 
 /// Thread-safe.
 class known_logins {
@@ -41,6 +15,9 @@ public:
   /// Whether the user has logged in from this address with this client ID.
   virtual bool has_client(const auth::login& who) const = 0;
   virtual void add(const auth::login& who) = 0;
+  /// The row of a registered device shows this login, so it counts as known
+  /// while the device logs in, and `add` need not store it.
+  virtual void vouch_for(const auth::login& who) = 0;
 };
 
 } // namespace troupe::actors

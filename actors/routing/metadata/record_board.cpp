@@ -2,6 +2,7 @@
 
 #include "actors/routing/answer_box.hpp"
 #include "actors/routing/routing_reactor.hpp"
+#include "shard/state/login_marks.hpp"
 
 #include <algorithm>
 #include <cassert>
@@ -170,6 +171,8 @@ void record_board::changed(const std::string& key, const record* now) {
       packed_.put({key, now->revision, now->value});
     } else if (is_packed) {
       packed_.erase(key);
+    } else if (now != nullptr && key == shard::added_logins_key) {
+      shard::add_logins(all_, *now, nullptr);
     } else if (now != nullptr) {
       all_.insert_or_assign(key, *now);
       last_revision_ = std::max(last_revision_, now->revision);
