@@ -35,6 +35,7 @@ troupe_batch(troupe_actor_logic queries/delayed_scan.cpp queries/replica_queries
   queries/group_scan.cpp queries/filter_scan.cpp queries/subscription_selection.cpp
   backup/backup_messages.cpp backup/captured_rows.cpp backup/fetched_rows.cpp
   claims/early_claimant.cpp claims/early_claim_table.cpp claims/owner_audit.cpp
+  claims/claim_budget.cpp
   clients/groups/suspect_table.cpp clients/groups/failing_receivers.cpp clients/groups/witness_choice.cpp
   observation/hop_window.cpp
   tenants/tenant_storage.cpp tenants/tenant_state.cpp tenants/tenant_table.cpp

@@ -130,8 +130,18 @@ void reactor::forget(flushable& x) noexcept {
                static_cast<flushable*>(nullptr));
 }
 
+std::chrono::nanoseconds reactor::cpu_time() const noexcept {
+  timespec used{};
+  if (const auto clock = cpu_clock_.load(); clock != 0)
+    ::clock_gettime(clock, &used);
+  return std::chrono::seconds{used.tv_sec}
+         + std::chrono::nanoseconds{used.tv_nsec};
+}
+
 void reactor::set_up_thread() {
   thread_id_.store(std::this_thread::get_id());
+  if (clockid_t clock = 0; ::pthread_getcpuclockid(::pthread_self(), &clock) == 0)
+    cpu_clock_.store(clock);
   const auto name = "reactor-" + std::to_string(options_.index);
   ::pthread_setname_np(::pthread_self(), name.c_str());
   if (options_.core >= 0) {

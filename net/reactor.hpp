@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <atomic>
 #include <cstdint>
+#include <ctime>
 #include <deque>
 #include <functional>
 #include <memory>
@@ -117,6 +118,8 @@ public:
            == std::this_thread::get_id();
   }
   const reactor_counters& counters() const noexcept { return counters_; }
+  /// The CPU time of its own thread; 0 unless that runs. Thread-safe.
+  std::chrono::nanoseconds cpu_time() const noexcept;
 
   /// For tests that call `turn` themselves: the caller's thread is taken for
   /// the reactor's. Instead of `start`.
@@ -261,6 +264,7 @@ private:
   std::atomic<bool> sleeping_{false};
   std::atomic<bool> stopping_{false};
   std::atomic<std::thread::id> thread_id_{};
+  std::atomic<clockid_t> cpu_clock_{0}; ///< 0: none
   reactor_counters counters_;
   std::thread thread_;
 };

@@ -3,6 +3,7 @@
 #include "actors/feed/feed_items.hpp"
 #include "protocol/hash.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace troupe::actors {
@@ -126,6 +127,11 @@ client_ref early_claimant::claimant_of(const std::string& client_id) const {
   return found != open_.end() && found->second.read.claim.client_id == client_id
            ? found->second.read.claim.who
            : client_ref{};
+}
+
+std::size_t early_claimant::uncommitted() const {
+  return static_cast<std::size_t>(std::ranges::count_if(
+    open_, [](const auto& x) { return x.second.at != stage::committed; }));
 }
 
 void early_claimant::repeat_all() {

@@ -65,6 +65,7 @@ public:
 
   /// The connection whose claim is open, or an empty reference.
   client_ref claimant_of(const std::string& client_id) const;
+  std::size_t uncommitted() const;
   bool empty() const noexcept { return open_.empty(); }
 
 private:

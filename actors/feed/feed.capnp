@@ -114,6 +114,7 @@ struct Frame {
   congested @12 :Bool;
   timeUs @13 :Int64;
   prefersLog @14 :Bool;
+  claimShare @15 :UInt16; # 0: no limit
 }
 
 struct Item {

@@ -451,6 +451,7 @@ feed_frame decode_feed_frame(std::span<const std::uint8_t> bytes,
       x.time_us = from.getTimeUs();
       x.is_congested = from.getCongested();
       x.prefers_log = from.getPrefersLog();
+      x.claim_share = from.getClaimShare();
       const auto items = shard::checked(from.getItems(), in);
       x.items.reserve(items.size());
       for (const auto one : items)

@@ -436,6 +436,7 @@ std::string encode_feed_frame(const feed_frame& frame,
   root.setTimeUs(frame.time_us);
   root.setCongested(frame.is_congested);
   root.setPrefersLog(frame.prefers_log);
+  root.setClaimShare(frame.claim_share);
   auto items = root.initItems(size_of(frame.items));
   for (unsigned i = 0; i < items.size(); ++i)
     std::visit(item_writer{items[i], times}, frame.items[i]);

@@ -99,6 +99,8 @@ struct feed_frame {
   /// Until the next frame, QoS 1 and 2 messages should take the log, because a
   /// relayed one would wait for a distant node.
   bool prefers_log = false;
+  /// The most uncommitted claims that the node should have; 0: no limit.
+  std::uint16_t claim_share = 0;
   // For the sender only:
   bool is_bulk = false;  ///< it takes the bulk channel
   std::size_t bytes = 0; ///< see `item_bytes`

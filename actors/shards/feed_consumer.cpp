@@ -36,6 +36,40 @@ void feed_consumer::receive(const command_batch& in) {
     client_.read(barrier.who, barrier_read{barrier.catches_up});
 }
 
+bool feed_consumer::intercept(shard::command& command) {
+  // An operator's claim has no arrival, and does not wait.
+  if (auto* claim = std::get_if<shard::claim_command>(&command);
+      claim != nullptr && claim->arrival.is_known()) {
+    gate_.add(std::move(*claim), reactor_.now());
+    return true;
+  }
+  proposer_.prepare_claim(command);
+  return claims_.intercept(command);
+}
+
+void feed_consumer::admit_claims() {
+  if (gate_.empty())
+    return;
+  // A split and a shutdown wait until no claim is left.
+  const auto& node = reactor_.shared();
+  const bool is_limited =
+    claim_share_ != 0 && !node.layout.is_splitting() && !node.stopping.load();
+  auto open =
+    is_limited ? proposer_.claims() + claims_.claimant().uncommitted() : 0;
+  while (!gate_.empty() && (!is_limited || open < claim_share_)) {
+    auto [claim, is_late] = gate_.take(reactor_.now());
+    if (is_late) {
+      reactor_.router().to_client(claim.who, claim_late{});
+      continue;
+    }
+    ++open;
+    shard::command command{std::move(claim)};
+    proposer_.prepare_claim(command);
+    if (!claims_.intercept(command))
+      proposer_.add(std::move(command));
+  }
+}
+
 void feed_consumer::begin_at(shard::log_index index) {
   const auto& parent = reactor_.shared().splitting->inherited();
   for (const auto life : parent.incarnations)

@@ -1,6 +1,7 @@
 #pragma once
 // Carries out a shard's feed on this node.
 
+#include "actors/claims/claim_gate.hpp"
 #include "actors/feed/feed_client.hpp"
 #include "actors/feed/group_arrivals.hpp"
 #include "actors/feed/held_acks.hpp"
@@ -42,6 +43,13 @@ public:
   void begin_at(shard::log_index index);
   /// Takes the routes and barriers of a reactor's batch.
   void receive(const command_batch& in);
+  /// Sees each command of a reactor before the proposer gathers it.
+  /// @returns true if the command is consumed and must not be gathered.
+  bool intercept(shard::command& command);
+  /// See `feed_frame::claim_share`.
+  void set_claim_share(std::uint16_t share) noexcept { claim_share_ = share; }
+  /// Passes waiting claims on, as far as this node's share has room.
+  void admit_claims();
   /// Has the proposer make its next entry. None may be pending.
   /// @returns whether reads or unlogged messages wait to be sent now.
   bool propose();
@@ -77,14 +85,14 @@ public:
   bool is_busy() const noexcept {
     return client_.has_items() || connacks_.holds_grants()
            || publisher_.is_busy() || claims_.is_busy() || repair_.has_items()
-           || !acks_.empty()
+           || !acks_.empty() || !gate_.empty()
            || (replica_index_ < own_index_
                && !reactor_.shared().replicas_suspended.load());
   }
 
   /// See `shard_path::is_drained`.
   bool is_drained() const noexcept {
-    return publisher_.empty() && !claims_.is_busy()
+    return publisher_.empty() && !claims_.is_busy() && gate_.empty()
            && client_.oldest_read() == 0 && !repair_.is_visiting()
            && !repair_.has_items();
   }
@@ -154,6 +162,8 @@ private:
   unlogged_publisher publisher_{access_, proposer_};
   departed_clients departed_{access_, proposer_, publisher_};
   early_claim_sender claims_{access_, proposer_, client_};
+  claim_gate gate_;
+  std::uint16_t claim_share_ = 0;
   repetition_filter repetitions_;
   held_acks acks_;
   connack_barrier connacks_;

@@ -187,10 +187,9 @@ bool feed_path::receive(command_batch& batch) {
   auto& early = consumer_.claims();
   for (const auto& note : batch.claim_notes)
     early.claimant().take(note);
-  proposer_.receive(batch, [this, &early](shard::command& x) {
-    proposer_.prepare_claim(x);
-    return early.intercept(x);
-  });
+  proposer_.receive(
+    batch, [this](shard::command& x) { return consumer_.intercept(x); });
+  consumer_.admit_claims();
   const bool has_asked = early.take_asked();
   consumer_.departed().receive(batch);
   if (!has_unlogged && !has_asked && batch.routes.empty()

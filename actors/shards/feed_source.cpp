@@ -95,6 +95,9 @@ void feed_source::end_entry(const shard::log_entry& entry) {
     for (const auto& command : entry.commands)
       if (const auto place = confirmed_by(command, replica_.state()))
         server_.window().add(feed_window::all_nodes, outbox_confirmed{*place});
+      else if (const auto* claim = std::get_if<shard::claim_command>(&command))
+        budget_.note_claim(shard::node_of(claim->who.life), replica_.applied(),
+                           replica_.here().now());
   add_for_proposer(entry_outcome{
     replica_.applied(), entry.number, entry.fences, applier_.counts(),
     replica_.state().is_over(entry.from), entry.at});

@@ -1,6 +1,7 @@
 #pragma once
 // A replica's end of its shard's feed.
 
+#include "actors/claims/claim_budget.hpp"
 #include "actors/feed/feed_server.hpp"
 #include "actors/shards/applier.hpp"
 #include "actors/shards/early_claim_granter.hpp"
@@ -25,6 +26,7 @@ public:
   feed_server& server() noexcept { return server_; }
   relay_source& relay() noexcept { return relay_; }
   early_claim_granter& claims() noexcept { return claims_; }
+  claim_budget& budget() noexcept { return budget_; }
   /// The replica has a state from its disk or from a snapshot.
   void state_loaded();
   /// Ends all attachments, so that the nodes repeat their reads.
@@ -70,6 +72,7 @@ private:
   feed_server server_;
   relay_source relay_{replica_, applier_, server_};
   early_claim_granter claims_{replica_, server_, relay_};
+  claim_budget budget_;
   /// Reads with the round that they wait for, in `readers_term_`.
   std::vector<std::pair<std::uint64_t, node_read>> readers_;
   std::uint64_t readers_term_ = 0;

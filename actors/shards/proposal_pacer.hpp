@@ -77,6 +77,10 @@ public:
   /// unless it has to wait for its own entry in flight.
   bool may_propose(std::uint16_t shard, proposal_urgency urgency,
                    time_point now);
+  /// See `commit_times`.
+  std::chrono::nanoseconds base(std::uint16_t shard) const noexcept {
+    return times_.base(shard);
+  }
   /// Whether the shard may have several entries in flight.
   bool pipelines(std::uint16_t shard) const noexcept;
   /// Whether the shard's commits take their time in processors, so that saving

@@ -179,6 +179,15 @@ void proposer::add_first(shard::command&& what) {
   gathered_.insert(gathered_.begin(), std::move(what));
 }
 
+std::size_t proposer::claims() const {
+  const auto is_claim = [](const shard::command& x) {
+    return std::holds_alternative<shard::claim_command>(x);
+  };
+  return static_cast<std::size_t>(
+    std::ranges::count_if(gathered_, is_claim)
+    + (pending_ ? std::ranges::count_if(pending_->commands, is_claim) : 0));
+}
+
 bool proposer::has_claim_or_release(const std::string& client_id) const {
   const auto is_one = [&](const shard::command& x) {
     if (const auto* claim = std::get_if<shard::claim_command>(&x))

@@ -62,6 +62,8 @@ public:
   /// Puts a command that carries no message in front of all others.
   void add_first(shard::command&& what);
   bool has_commands() const noexcept { return !gathered_.empty(); }
+  /// Counts the claims that are gathered or pending.
+  std::size_t claims() const;
   /// Whether such a command of that client is gathered or pending.
   bool has_claim_or_release(const std::string& client_id) const;
 

@@ -4,6 +4,7 @@
 #include "actors/feed/feed_codec.hpp"
 #include "actors/shards/clock_exchange.hpp"
 #include "actors/shards/proposal_pacer.hpp"
+#include "base/features/logins.hpp"
 #include "shard/shares.hpp"
 
 namespace troupe::actors {
@@ -90,6 +91,8 @@ void shard_feed::take(feed_frame&& frame) {
   hear_time(access_.here(), frame.time_us, true);
   set_congested(frame.is_congested);
   consumer_.publisher().prefer_log(frame.prefers_log);
+  if (!frame.closed)
+    consumer_.set_claim_share(frame.claim_share);
   congested_until_ = access_.here().now() + feed_frame::congestion_duration;
   consumer_.client().receive(std::move(frame));
 }
@@ -141,6 +144,8 @@ void shard_feed::review_nodes(const std::set<std::uint32_t>& refusing) {
     server.owe_frames();
   }
   server.review_distances();
+  source_->budget().review(here.dials().shards,
+                           here.pacer().base(access_.number()), here.now());
   const auto has_no_clients = [&](std::uint32_t node) {
     return refusing.contains(node) || server.relay().is_standby(node);
   };
@@ -166,6 +171,7 @@ void shard_feed::run() {
     // First, so that a backlog of entries cannot use up every time slice.
     if (!consumer_.deliver())
       run_later();
+    consumer_.admit_claims();
     send_requests();
     send_publications();
     if (source_ != nullptr) {
@@ -262,7 +268,10 @@ bool shard_feed::pass_frames() {
   bool has_own = false;
   for (auto& frame : source_->server().take_frames()) {
     frame.time_us = time_for_peers(access_);
-    if (const auto node = shard::node_of(frame.life); node == self()) {
+    const auto node = shard::node_of(frame.life);
+    if (access_.state().cluster_version() >= base::features::claim_shares.since)
+      frame.claim_share = source_->budget().share_of(node);
+    if (node == self()) {
       take(std::move(frame));
       is_due_ = has_own = true;
     } else {

@@ -119,7 +119,9 @@ struct Heartbeat {
 struct Probe {
   # Sent with each heartbeat, and sent back by a reactor.
   number @0 :UInt32;
-  sentNs @1 :Int64; # by the monotonic clock of the node that asks
+  sentNs @1 :Int64;
+  # By the monotonic clock of the node that asks. The answer adds the CPU time
+  # that its reactor has used while the probe waited.
   isAnswer @2 :Bool;
 }
 

@@ -38,7 +38,12 @@ void slow_node_watch::receive(const actors::shared_state& node,
     return;
   }
   probe.is_answer = true;
-  node.reactors[probe.number % node.reactors.size()]->post([this, from, probe] {
+  auto* on = node.reactors[probe.number % node.reactors.size()];
+  on->post([this, from, probe, on, before = on->cpu_time()]() mutable {
+    // While the reactor has worked, it was busy and not slow.
+    const auto worked_ns = (on->cpu_time() - before).count();
+    if (worked_ns > 0 && probe.sent_ns < INT64_MAX - worked_ns)
+      probe.sent_ns += worked_ns;
     std::vector answer{links::letter{from, links::lane::consensus,
                                      channel_of(letter_kind::probe, 0),
                                      encode(probe)}};

@@ -19,7 +19,8 @@ namespace troupe::cluster::members {
 
 /// Makes and answers probes, and runs `peer_delays` and `slow_node_policy`. A
 /// probe takes the way of a Raft message, through the consensus channel and a
-/// reactor. Thread-safe.
+/// reactor. The CPU time that this reactor uses meanwhile does not count as a
+/// delay. Thread-safe.
 class slow_node_watch {
 public:
   /// @param threshold  see `peer_delays`. With 0, this node sends no probes.

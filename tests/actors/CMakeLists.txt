@@ -8,7 +8,7 @@ troupe_suites(actors backlog_shares_test.cpp busiest_test.cpp early_flushes_test
   credit_test.cpp message_threads_test.cpp outbox_retry_test.cpp expiry_pacer_test.cpp)
 troupe_suites(actors query_codec_test.cpp session_parts_test.cpp feed_codec_test.cpp
   feed_parts_test.cpp feed_protocol_test.cpp feed_unlogged_test.cpp early_claims_test.cpp
-  known_logins_test.cpp
+  known_logins_test.cpp claim_budget_test.cpp
   inbound_messages_test.cpp checkpoint_writer_test.cpp group_lag_test.cpp
   tenants_test.cpp device_scan_test.cpp admission_parts_test.cpp stream_merger_test.cpp
   session_sender_test.cpp topic_rewrites_test.cpp)

@@ -139,6 +139,7 @@ BOOST_FIXTURE_TEST_CASE(connects_beyond_the_slots_wait_and_cost_nothing,
   advance(100ms);
   for (std::size_t i = slots; i < slots + 40; ++i)
     devices[i]->drop();
+  slow_down(3, 0s);
   advance(5s);
   BOOST_TEST(those([](const client& x) { return x.live() && x.connacks == 1; })
              == slots + 20);
@@ -146,6 +147,27 @@ BOOST_FIXTURE_TEST_CASE(connects_beyond_the_slots_wait_and_cost_nothing,
   for (const auto& on : running_node(3).shared().reactors)
     sessions += on->numbers().session_created.load();
   BOOST_TEST(sessions == slots + 20);
+}
+
+BOOST_FIXTURE_TEST_CASE(a_message_passes_waiting_connects_and_none_starves,
+                        devices_on_third_node) {
+  constexpr std::size_t returning = 600;
+  std::string topic = "pay";
+  while (troupe::shard::shard_of(topic, 4) != 0)
+    topic += 'y';
+  auto& till = connect(3, {.id = "till"});
+  const auto connected = [this] {
+    return those([](const client& x) { return x.live() && x.connacks == 1; });
+  };
+  slow_down(3, 100ms);
+  begin_connects(returning);
+  advance(10ms);
+  till.publish(topic, "5 euros", {.retain = true});
+  advance(250ms);
+  BOOST_TEST(till.completed == 1U);
+  BOOST_TEST((connected() > 0 && connected() < returning / 2));
+  advance(4s); // Most claims stop being fresh while they wait.
+  BOOST_TEST(connected() == returning);
 }
 
 BOOST_AUTO_TEST_CASE(a_connect_that_the_node_has_not_read_is_in_time) {
