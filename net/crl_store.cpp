@@ -2,6 +2,7 @@
 
 #include "base/wall_time.hpp"
 #include "net/pem_files.hpp"
+#include "net/revocation_scope.hpp"
 
 #include <openssl/pem.h>
 
@@ -183,6 +184,18 @@ bool crl_store::revokes_any(std::span<const certificate_id> chain) const {
   const std::lock_guard lock(mutex_);
   return std::any_of(chain.begin(), chain.end(), [this](const auto& id) {
     return is_listed(revoked_, id);
+  });
+}
+
+bool crl_store::clears(std::span<const certificate_id> chain,
+                       std::int64_t now_ms) const {
+  const std::lock_guard lock(mutex_);
+  return std::ranges::all_of(chain, [&](const certificate_id& id) {
+    return !is_listed(revoked_, id)
+           && std::ranges::any_of(entries_, [&](const auto& known) {
+                return issuer_bits(known.first) == id.issuer
+                       && known.second.facts.expires_at_ms > now_ms;
+              });
   });
 }
 

@@ -50,6 +50,8 @@ public:
                       std::int64_t now_ms) const;
 
   bool revokes_any(std::span<const certificate_id> chain) const;
+  /// Whether each issuer has a list that is valid now, and none `revokes_any`.
+  bool clears(std::span<const certificate_id> chain, std::int64_t now_ms) const;
   revocation_lists revoked() const;
   std::vector<crl_facts> facts() const;
 

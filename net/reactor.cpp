@@ -132,16 +132,16 @@ void reactor::forget(flushable& x) noexcept {
 
 std::chrono::nanoseconds reactor::cpu_time() const noexcept {
   timespec used{};
-  if (const auto clock = cpu_clock_.load(); clock != 0)
-    ::clock_gettime(clock, &used);
+  if (const auto id = cpu_clock_.load(); id != 0)
+    ::clock_gettime(id, &used);
   return std::chrono::seconds{used.tv_sec}
          + std::chrono::nanoseconds{used.tv_nsec};
 }
 
 void reactor::set_up_thread() {
   thread_id_.store(std::this_thread::get_id());
-  if (clockid_t clock = 0; ::pthread_getcpuclockid(::pthread_self(), &clock) == 0)
-    cpu_clock_.store(clock);
+  if (clockid_t id = 0; ::pthread_getcpuclockid(::pthread_self(), &id) == 0)
+    cpu_clock_.store(id);
   const auto name = "reactor-" + std::to_string(options_.index);
   ::pthread_setname_np(::pthread_self(), name.c_str());
   if (options_.core >= 0) {

@@ -17,62 +17,62 @@ void fill(std::array<std::uint8_t, N>& to) {
     throw tls_error("no random bytes for session tickets: " + openssl_error());
 }
 
-ticket_keys::key make_key() {
-  ticket_keys::key made;
+} // namespace
+
+const std::shared_ptr<ticket_keys>& ticket_keys::of_process() {
+  static const auto keys = std::make_shared<ticket_keys>();
+  return keys;
+}
+
+void ticket_keys::expire(clock_time now) {
+  std::erase_if(keys_, [now](const key& x) { return x.expires_at <= now; });
+}
+
+ticket_keys::key ticket_keys::current(const base::digest& scope,
+                                      std::chrono::seconds lifetime,
+                                      clock_time now) {
+  const std::lock_guard lock(mutex_);
+  expire(now);
+  // Another thread may have made the key with a slightly later `now`.
+  const auto latest = now + 2 * lifetime + std::chrono::seconds{1};
+  for (const auto& x : keys_)
+    if (x.scope == scope && x.expires_at > now + lifetime
+        && x.expires_at <= latest)
+      return x;
+  key made{{scope}, now + 2 * lifetime};
   fill(made.name);
   fill(made.encrypt);
   fill(made.sign);
-  return made;
+  return keys_.emplace_back(made);
 }
 
-} // namespace
-
-ticket_keys::ticket_keys(std::chrono::seconds lifetime, clock_time now)
-  : period_(std::max(lifetime, std::chrono::seconds{1})),
-    current_(make_key()),
-    since_(now) {}
-
-void ticket_keys::turn(clock_time now) {
-  if (now - since_ < period_)
-    return;
-  if (now - since_ < 2 * period_)
-    previous_ = current_;
-  else
-    previous_.reset();
-  current_ = make_key();
-  since_ = now;
-}
-
-void ticket_keys::set_lifetime(std::chrono::seconds to) {
+std::optional<ticket_keys::key> ticket_keys::find(const base::digest& scope,
+                                                  const std::uint8_t* name,
+                                                  clock_time now) {
   const std::lock_guard lock(mutex_);
-  period_ = std::max(to, std::chrono::seconds{1});
-}
-
-ticket_keys::key ticket_keys::current(clock_time now) {
-  const std::lock_guard lock(mutex_);
-  turn(now);
-  return current_;
-}
-
-std::optional<ticket_keys::known> ticket_keys::find(const std::uint8_t* name,
-                                                    clock_time now) {
-  const std::lock_guard lock(mutex_);
-  turn(now);
-  const auto is = [name](const key& x) {
-    return std::equal(x.name.begin(), x.name.end(), name);
-  };
-  if (is(current_))
-    return known{current_, false};
-  if (previous_ && is(*previous_))
-    return known{*previous_, true};
+  expire(now);
+  for (const auto& x : keys_)
+    if (x.scope == scope && std::equal(x.name.begin(), x.name.end(), name))
+      return x;
   return std::nullopt;
 }
 
-void ticket_keys::renew(clock_time now) {
+std::vector<ticket_keys::key> ticket_keys::all(clock_time now) {
   const std::lock_guard lock(mutex_);
-  current_ = make_key();
-  previous_.reset();
-  since_ = now;
+  expire(now);
+  return keys_;
+}
+
+void ticket_keys::add(const std::vector<key>& keys) {
+  const std::lock_guard lock(mutex_);
+  for (const auto& x : keys)
+    if (!std::ranges::contains(keys_, x.name, &key::name))
+      keys_.push_back(x);
+}
+
+void ticket_keys::clear() {
+  const std::lock_guard lock(mutex_);
+  keys_.clear();
 }
 
 } // namespace troupe::net

@@ -1,49 +1,54 @@
 #pragma once
 // The keys that seal session tickets.
 
+#include "base/secrets.hpp"
+
 #include <array>
 #include <chrono>
 #include <cstdint>
+#include <memory>
 #include <mutex>
 #include <optional>
+#include <vector>
 
 namespace troupe::net {
 
-/// Two generations of random keys: tickets of the younger one are given out,
-/// those of the older one are still taken. Thread-safe (RFC 5077, section 4).
+/// Random keys, which exist only in memory. A key seals new tickets for one
+/// ticket lifetime, and opens them for another. Thread-safe (RFC 5077, section
+/// 4).
 class ticket_keys {
 public:
   using clock_time = std::chrono::steady_clock::time_point;
-  struct key {
+  struct secret {
+    base::digest scope{}; ///< of a listener's name and of whom it trusts
     std::array<std::uint8_t, 16> name{};
     std::array<std::uint8_t, 32> encrypt{}; ///< AES-256-CBC
     std::array<std::uint8_t, 32> sign{};    ///< HMAC-SHA-256
   };
-
-  /// @param lifetime  of a ticket: a key is for new ones so long.
-  /// @throws tls_error without random bytes
-  ticket_keys(std::chrono::seconds lifetime, clock_time now);
-
-  /// Of tickets from now on; the key for new ones is not renewed for it.
-  void set_lifetime(std::chrono::seconds to);
-  /// The key that seals a new ticket.
-  key current(clock_time now);
-  struct known {
-    key with;
-    bool renew; ///< the client should be given a new ticket
+  struct key : secret {
+    clock_time expires_at;
   };
-  std::optional<known> find(const std::uint8_t* name, clock_time now);
-  /// No ticket given out before is taken any more.
-  void renew(clock_time now);
+
+  /// The keys of all listeners of the broker, which outlive a reload.
+  static const std::shared_ptr<ticket_keys>& of_process();
+
+  /// Returns the key for a new ticket, and makes one if none fits.
+  /// @throws tls_error without random bytes
+  key current(const base::digest& scope, std::chrono::seconds lifetime,
+              clock_time now);
+  std::optional<key> find(const base::digest& scope, const std::uint8_t* name,
+                          clock_time now);
+  std::vector<key> all(clock_time now);
+  /// Takes the keys of another node. A known key keeps its expiry.
+  void add(const std::vector<key>& keys);
+  /// No earlier ticket is accepted any more.
+  void clear();
 
 private:
-  void turn(clock_time now);
+  void expire(clock_time now);
 
   std::mutex mutex_;
-  std::chrono::seconds period_;
-  key current_;
-  std::optional<key> previous_;
-  clock_time since_;
+  std::vector<key> keys_; ///< guarded by mutex_
 };
 
 } // namespace troupe::net

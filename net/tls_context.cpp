@@ -1,6 +1,7 @@
 #include "net/tls_context.hpp"
 
 #include "base/ascii.hpp"
+#include "base/wall_time.hpp"
 #include "net/crl_store.hpp"
 #include "net/national_tls.hpp"
 #include "net/ocsp.hpp"
@@ -71,8 +72,9 @@ struct tls_context::state {
   /// By lower-case name; a name may begin with `*.`.
   std::vector<std::pair<std::string, ssl_ctx_ptr>> by_name;
   std::vector<certificate_expiry> certificates;
-  std::shared_ptr<ticket_keys> tickets;
-  std::string trust; ///< digest of the CA's, CRL's and pre-shared keys' files
+  /// Of the name and of what decides whom to trust, because a resumed session
+  /// is not verified again.
+  base::digest scope{};
   psk_table psks;
   std::shared_ptr<crl_store> crls;
   std::mutex response_mutex;
@@ -81,11 +83,11 @@ struct tls_context::state {
   x509_ptr certificate; ///< the listener's own; null: none
   x509_ptr issuer;      ///< of it; null: not known
 
-  ssl_ctx_ptr make(const std::string& name);
+  ssl_ctx_ptr make();
   void trust_clients(SSL_CTX* x);
   void present(SSL_CTX* x, const server_identity& who,
                const std::string& file) const;
-  void load_names(const std::string& name);
+  void load_names();
   const SSL_CTX* find(std::string_view server_name) const;
 
   void demand_issuer() const;
@@ -173,25 +175,29 @@ int tls_context::state::on_ticket(SSL* tls, unsigned char* name,
              == 1
            && EVP_MAC_CTX_set_params(mac, parameters) == 1;
   };
+  auto& keys = *its.options.tickets;
+  const auto lifetime = its.options.ticket_lifetime;
   if (encrypt != 0) {
-    const auto with = its.tickets->current(now);
+    const auto with = keys.current(its.scope, lifetime, now);
     std::copy(with.name.begin(), with.name.end(), name);
     if (RAND_bytes(iv, EVP_CIPHER_get_iv_length(algorithm)) != 1)
       return -1;
     return prepare(with) ? 1 : -1;
   }
-  const auto found = its.tickets->find(name, now);
+  const auto found = keys.find(its.scope, name, now);
   if (!found)
     return 0; // a full handshake
-  if (!prepare(found->with))
+  if (!prepare(*found))
     return -1;
   // Of TLS 1.3 a ticket is good for one use, as clients have it (RFC 8446,
   // appendix C.4): without a new one they could resume only every other time.
-  return found->renew || SSL_version(tls) == TLS1_3_VERSION ? 2 : 1;
+  const bool is_old = found->expires_at <= now + lifetime;
+  return is_old || SSL_version(tls) == TLS1_3_VERSION ? 2 : 1;
 }
 
 /// A ticket is renewed by each resumption, so it could outlive the client's
-/// certificate. It also outlives the download of a revocation list.
+/// certificate. It also outlives the download of a revocation list, and may
+/// come from another node while this one has no list.
 SSL_TICKET_RETURN
 tls_context::state::on_resumed(SSL* tls, SSL_SESSION* session,
                                const unsigned char*, std::size_t,
@@ -211,7 +217,7 @@ tls_context::state::on_resumed(SSL* tls, SSL_SESSION* session,
     return SSL_TICKET_RETURN_IGNORE_RENEW; // a full handshake says why
   if (const auto& own = state_of(tls);
       !own.options.crl_downloads.empty()
-      && own.crls->revokes_any(chain_of_ticket(session)))
+      && !own.crls->clears(chain_of_ticket(session), base::wall_ms()))
     return SSL_TICKET_RETURN_IGNORE_RENEW;
   return status == SSL_TICKET_SUCCESS ? SSL_TICKET_RETURN_USE
                                       : SSL_TICKET_RETURN_USE_RENEW;
@@ -272,7 +278,7 @@ void tls_context::state::trust_clients(SSL_CTX* x) {
   SSL_CTX_set_verify(x, mode, nullptr);
 }
 
-ssl_ctx_ptr tls_context::state::make(const std::string& name) {
+ssl_ctx_ptr tls_context::state::make() {
   ssl_ctx_ptr made{SSL_CTX_new(TLS_server_method())};
   if (!made)
     throw tls_error("no TLS context: " + openssl_error());
@@ -306,10 +312,8 @@ ssl_ctx_ptr tls_context::state::make(const std::string& name) {
   // Sessions are in tickets that clients keep, none here.
   SSL_CTX_set_session_cache_mode(x, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_timeout(x, static_cast<long>(options.ticket_lifetime.count()));
-  const auto id = digest_of(name + trust);
-  SSL_CTX_set_session_id_context(
-    x, reinterpret_cast<const unsigned char*>(id.data()),
-    static_cast<unsigned>(std::min<std::size_t>(id.size(), 32)));
+  SSL_CTX_set_session_id_context(x, scope.data(),
+                                 static_cast<unsigned>(scope.size()));
   SSL_CTX_set_num_tickets(x, options.resumption ? 1 : 0);
   SSL_CTX_set_tlsext_ticket_key_evp_cb(x, on_ticket);
   SSL_CTX_set_session_ticket_cb(x, on_new_ticket, on_resumed, nullptr);
@@ -340,7 +344,7 @@ void tls_context::state::present(SSL_CTX* x, const server_identity& who,
   use(x, who, file);
 }
 
-void tls_context::state::load_names(const std::string& name) {
+void tls_context::state::load_names() {
   namespace fs = std::filesystem;
   std::error_code error;
   std::vector<std::string> files;
@@ -358,7 +362,7 @@ void tls_context::state::load_names(const std::string& name) {
       refuse(file, "its certificate names no server (DNS names in "
                    "subjectAltName), so no client can ask for it");
     for (const auto& one : names) {
-      auto made = make(name);
+      auto made = make();
       present(made.get(), who, file);
       by_name.emplace_back(base::lower_case(one), std::move(made));
     }
@@ -366,8 +370,7 @@ void tls_context::state::load_names(const std::string& name) {
   }
 }
 
-tls_context::tls_context(const tls_options& options, std::string_view name,
-                         const tls_context* replaces)
+tls_context::tls_context(const tls_options& options, std::string_view name)
   : state_(std::make_unique<state>()) {
   auto& x = *state_;
   x.options = options;
@@ -383,18 +386,17 @@ tls_context::tls_context(const tls_options& options, std::string_view name,
       trusted += digest_of(contents_of(*file));
   for (const auto& download : options.crl_downloads)
     trusted += digest_of(download.url);
-  x.trust = digest_of(trusted);
-  x.tickets =
-    replaces != nullptr && replaces->state_->trust == x.trust
-      ? replaces->state_->tickets
-      : std::make_shared<ticket_keys>(options.ticket_lifetime, clock::now());
-  x.tickets->set_lifetime(options.ticket_lifetime);
+  x.scope = base::sha256(std::string{name} + digest_of(trusted));
+  if (!options.tickets)
+    x.options.tickets = std::make_shared<ticket_keys>();
+  if (options.resumption) // The other nodes get it before the first ticket.
+    x.options.tickets->current(x.scope, options.ticket_lifetime, clock::now());
   if (!options.psk_file.empty())
     x.psks = psk_table::parse(text_of(options.psk_file), options.psk_file);
   if (!options.crl_downloads.empty()
       || (!options.crl_file.empty() && !options.ca_file.empty()))
     x.crls = std::make_shared<crl_store>(options);
-  x.base = x.make(std::string{name});
+  x.base = x.make();
   if (!options.certificate_file.empty()) {
     auto who = read_identity(options.certificate_file, options.key_file,
                              options.key_password);
@@ -411,7 +413,7 @@ tls_context::tls_context(const tls_options& options, std::string_view name,
                     "file of pre-shared keys (psk_file)");
   }
   if (!options.sni_directory.empty())
-    x.load_names(std::string{name});
+    x.load_names();
   if (!options.ocsp_file.empty()) {
     const auto text = contents_of(options.ocsp_file);
     try {

@@ -18,6 +18,7 @@ namespace troupe::net {
 enum class tls_version : std::uint8_t { tls_1_2, tls_1_3 };
 
 class crl_store;
+class ticket_keys;
 
 /// A place from which revocation lists come.
 struct crl_download {
@@ -54,6 +55,9 @@ struct tls_options {
   std::string ocsp_file; ///< a DER response to staple; may be empty
   std::vector<crl_download> crl_downloads{};
   std::chrono::milliseconds crl_refresh_interval{300'000};
+  /// Contexts that share them accept each other's tickets, if they have the
+  /// same name and trust the same clients. Null: keys of its own.
+  std::shared_ptr<ticket_keys> tickets{};
 };
 
 /// A file or a setting is wrong: the text names it and says what to do.
@@ -61,10 +65,6 @@ class tls_error : public std::runtime_error {
 public:
   using std::runtime_error::runtime_error;
 };
-
-/// Keys that session tickets are sealed with; they outlive a reload of
-/// certificates, so that clients resume. Thread-safe.
-class ticket_keys;
 
 /// A certificate of a context, for alarms.
 struct certificate_expiry {
@@ -78,12 +78,8 @@ struct certificate_expiry {
 class tls_context {
 public:
   /// @param name  of the listener: sessions of one are not resumed on another.
-  /// @param tickets  of the context that this one replaces; null: new ones.
-  ///                 They are renewed if the trusted authorities have changed,
-  ///                 so that no client resumes that would be refused now.
   /// @throws tls_error
-  tls_context(const tls_options& options, std::string_view name,
-              const tls_context* replaces = nullptr);
+  tls_context(const tls_options& options, std::string_view name);
   ~tls_context();
   tls_context(const tls_context&) = delete;
   tls_context& operator=(const tls_context&) = delete;

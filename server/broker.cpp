@@ -325,9 +325,8 @@ void broker::start(operator_interfaces& operators) {
 
 checked_settings broker::check(const config::settings& settings,
                                bool reads_files) {
-  auto checked =
-    check_settings(settings, sources_.file, listeners_, https_.get(),
-                   reads_files ? nullptr : &access_.of_files());
+  auto checked = check_settings(settings, sources_.file,
+                                reads_files ? nullptr : &access_.of_files());
   attempt(checked.problems,
           [&] { operators_->read_files(settings, reads_files); });
   return checked;

@@ -44,9 +44,8 @@ void claim_budget::review(std::size_t shards, std::chrono::nanoseconds base,
   // Otherwise larger entries would raise the base, and that the budget again.
   base_ = now >= quiet_at_ ? base : std::min(base_, base);
   const auto claims = shard::link_share(open_claims, shards);
-  total_ =
-    std::min<std::size_t>(claims + claims * base_ / base_per_open_claims,
-                          8 * claims);
+  total_ = std::min<std::size_t>(claims + claims * base_ / base_per_open_claims,
+                                 8 * claims);
 }
 
 std::uint16_t claim_budget::share_of(std::uint32_t node) const {

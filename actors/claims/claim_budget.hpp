@@ -1,7 +1,7 @@
 #pragma once
 // How many claims a shard's leader lets each node have on their way to the log.
 
-#include "shard/records.hpp"
+#include "shard/log/replicated_log.hpp"
 
 #include <chrono>
 #include <cstddef>

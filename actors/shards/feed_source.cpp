@@ -92,12 +92,13 @@ void feed_source::begin_entry(shard::log_entry& entry) {
 void feed_source::end_entry(const shard::log_entry& entry) {
   note_incarnations();
   if (applier_.counts())
-    for (const auto& command : entry.commands)
+    for (const auto& command : entry.commands) {
       if (const auto place = confirmed_by(command, replica_.state()))
         server_.window().add(feed_window::all_nodes, outbox_confirmed{*place});
       else if (const auto* claim = std::get_if<shard::claim_command>(&command))
         budget_.note_claim(shard::node_of(claim->who.life), replica_.applied(),
                            replica_.here().now());
+    }
   add_for_proposer(entry_outcome{
     replica_.applied(), entry.number, entry.fences, applier_.counts(),
     replica_.state().is_over(entry.from), entry.at});

@@ -344,7 +344,7 @@ void import_draft::settle_certificates(const config::settings& all) {
       return;
     of_kind.emplace(name, listener);
     try {
-      server::listeners_of(one_by_one, {});
+      server::listeners_of(one_by_one);
     } catch (const std::runtime_error& why) {
       const auto section = config::listener_section(kind, name);
       close(section, place_of(section), why.what());

@@ -5,7 +5,7 @@ troupe_library(peer_codecs DEPENDS troupe::links troupe::shard)
 target_link_libraries(troupe_peer_codecs PRIVATE troupe_peer_messages)
 troupe_batch(troupe_peer_codecs cluster_clock.cpp questions.cpp report_codec.cpp
   state_letters.cpp notice.cpp leader_message.cpp node_messages.cpp zone_ranks.cpp
-  site_copies.cpp site_drift.cpp site_record.cpp site_status.cpp)
+  site_copies.cpp site_drift.cpp site_record.cpp site_status.cpp ticket_exchange.cpp)
 if(NOT TROUPE_RAFT OR TROUPE_WITHOUT_CAF)
   return()
 endif()

@@ -33,14 +33,15 @@ enum class letter_kind : std::uint8_t {
   backup_reply,      ///< `actors::backup_reply`
   feed_publications, ///< `actors::publication_batch`
   // Of no shard:
-  probe, ///< `delay_probe`
+  probe,       ///< `delay_probe`
+  ticket_keys, ///< for `ticket_exchange::receive`
 };
 
 constexpr bool belongs_to_shard(letter_kind kind) noexcept {
   return kind < letter_kind::time
          || (kind >= letter_kind::feed_request
              && kind != letter_kind::member_list && kind != letter_kind::relayed
-             && kind != letter_kind::probe);
+             && kind != letter_kind::probe && kind != letter_kind::ticket_keys);
 }
 
 /// Whether a replica sends or takes it, so that it leads to disk writes.

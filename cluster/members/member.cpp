@@ -2,6 +2,7 @@
 
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/shards/node_storage.hpp"
+#include "base/features/logins.hpp"
 #include "base/wall_time.hpp"
 #include "cluster/links/beginning.hpp"
 #include "cluster/members/placement_records.hpp"
@@ -344,6 +345,7 @@ bool member::adopt_list(const member_list_copy& copy) {
     return false;
   }
   hub_->set_peers(roster_.peers());
+  tickets_.follow(roster_.copy().revision, roster_.nodes());
   shards_.for_each(
     [this](replicas& its) { its.set_contacts(roster_.contacts()); });
   lock.unlock();
@@ -462,6 +464,7 @@ void member::on_up(links::lane x, const links::hello& theirs) {
       hub_->send({theirs.node, x, channel_of(letter_kind::member_list, 0),
                   encode(copy)});
     copies_.link_up(theirs.node);
+    tickets_.link_came_up();
     clock_.peer_connected(theirs.node);
   }
   shards_.for_each([&](replicas& its) { // proposals take both lanes
@@ -568,6 +571,9 @@ bool member::take_node_message(links::node_id from, letter_kind kind,
         copy.revision > roster_.copy().revision)
       adopt_list(copy);
     return true;
+  case letter_kind::ticket_keys:
+    tickets_.receive(from, bytes, now());
+    return true;
   case letter_kind::relayed:
     take_relayed(from, decode_relayed(bytes));
     return true;
@@ -644,6 +650,8 @@ void member::look_around(std::string settings) {
   broadcast_report(std::move(settings));
   if (is_superseded())
     return;
+  if (actors::has_feature(node, base::features::shared_ticket_keys))
+    tickets_.send_if_due(now());
   const auto seen = view();
   if (keeps_copy() && !node.cut_off.load() && seen.promoted_node.empty())
     sites_.give_up_copy();

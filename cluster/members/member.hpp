@@ -15,6 +15,7 @@
 #include "cluster/members/slow_node_watch.hpp"
 #include "cluster/members/standby_state.hpp"
 #include "cluster/members/status_exchange.hpp"
+#include "cluster/members/ticket_exchange.hpp"
 
 #include <atomic>
 #include <cstdint>
@@ -234,6 +235,8 @@ private:
     std::chrono::steady_clock::now() + std::chrono::minutes{5};
   disk_guard disk_;
   slow_node_watch slow_nodes_;
+  ticket_exchange tickets_{options_.own.node, *net::ticket_keys::of_process(),
+                           *this};
   reachability_watch reachability_{options_.own.node, options_.node_timeout};
   /// The node that `yield_leadership` has last logged as the new leader.
   links::node_id yielded_to_ = links::node_id::none;

@@ -146,6 +146,18 @@ struct MemberList {
   text @1 :Text;
 }
 
+struct TicketKeys {
+  # All keys of TLS session tickets that the sender knows. They are never stored.
+  listRevision @0 :UInt64; # of the sender's member list
+  droppedAt @1 :UInt64;    # see ticket_exchange.hpp
+  keys @2 :List(Key);
+
+  struct Key {
+    secret @0 :Data; # scope (32 bytes), name (16), cipher key (32), HMAC key (32)
+    secondsLeft @1 :UInt32;
+  }
+}
+
 struct Relayed {
   # A message between two edge nodes, which a storing node passes on.
   from @0 :UInt64;

@@ -38,7 +38,7 @@ void slow_node_watch::receive(const actors::shared_state& node,
     return;
   }
   probe.is_answer = true;
-  auto* on = node.reactors[probe.number % node.reactors.size()];
+  auto* on = node.reactors[probe.number % node.reactors.size()].get();
   on->post([this, from, probe, on, before = on->cpu_time()]() mutable {
     // While the reactor has worked, it was busy and not slow.
     const auto worked_ns = (on->cpu_time() - before).count();

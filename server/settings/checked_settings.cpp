@@ -25,11 +25,9 @@ void check_rewrites(const config::table_list& entries,
 
 } // namespace
 
-checked_settings
-check_settings(const config::settings& settings, const std::string& file,
-               const std::vector<actors::listener_options>& listeners,
-               const net::tls_context* https,
-               const access::prepared* accounts) {
+checked_settings check_settings(const config::settings& settings,
+                                const std::string& file,
+                                const access::prepared* accounts) {
   checked_settings checked;
   auto& problems = checked.problems;
   attempt(problems,
@@ -44,9 +42,8 @@ check_settings(const config::settings& settings, const std::string& file,
         !text.empty())
       checked.accounts.warnings.push_back(
         {file, "authentication." + link.id, std::move(text)});
-  attempt(problems,
-          [&] { checked.listeners = listeners_of(settings, listeners); });
-  attempt(problems, [&] { checked.https = https_context_of(settings, https); });
+  attempt(problems, [&] { checked.listeners = listeners_of(settings); });
+  attempt(problems, [&] { checked.https = https_context_of(settings); });
   std::vector<std::string> warnings;
   attempt(problems,
           [&] { checked.keys = check_encryption_keys(settings, warnings); });

@@ -31,14 +31,10 @@ struct checked_settings {
 
 /// Reads users, ACL rules, certificates and the rule engine's definitions.
 /// @param file  the name of the configuration file, for error messages.
-/// @param listeners, https  those in force, whose TLS session tickets stay
-///                          valid. They are empty at the start.
 /// @param accounts  are kept, so that their files are not read. May be null.
-checked_settings
-check_settings(const config::settings& settings, const std::string& file,
-               const std::vector<actors::listener_options>& listeners = {},
-               const net::tls_context* https = nullptr,
-               const access::prepared* accounts = nullptr);
+checked_settings check_settings(const config::settings& settings,
+                                const std::string& file,
+                                const access::prepared* accounts = nullptr);
 
 /// Runs `step` and adds the error that it throws to `problems`, so that one
 /// report names all errors.

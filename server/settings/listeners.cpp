@@ -2,6 +2,7 @@
 
 #include "config/text.hpp"
 #include "net/tcp.hpp"
+#include "net/ticket_keys.hpp"
 #include "net/tls_context.hpp"
 #include "net/websocket_handshake.hpp"
 #include "protocol/hash.hpp"
@@ -56,6 +57,7 @@ net::tls_options tls_of(const config::ssl_options& x) {
   to.resumption = x.session_tickets;
   to.ticket_lifetime =
     std::chrono::duration_cast<std::chrono::seconds>(x.ticket_lifetime);
+  to.tickets = net::ticket_keys::of_process();
   to.ocsp_file = x.ocsp_file;
   return to;
 }
@@ -93,8 +95,7 @@ websocket_of(const config::websocket& x) {
 /// @throws std::runtime_error naming it
 std::shared_ptr<const net::tls_context>
 context_of(const std::string& section, const config::ssl_options& x,
-           const std::string& listener, const net::tls_context* before,
-           const std::string& data_dir) {
+           const std::string& listener, const std::string& data_dir) {
   try {
     auto options = tls_of(x);
     for (const auto& url : x.crl_urls.texts) {
@@ -103,7 +104,7 @@ context_of(const std::string& section, const config::ssl_options& x,
         {url, x.crl_cacertfile, data_dir + "/crls/" + name + ".pem"});
       check_crl_download(options.crl_downloads.back());
     }
-    auto made = std::make_shared<net::tls_context>(options, listener, before);
+    auto made = std::make_shared<net::tls_context>(options, listener);
     if (const auto& url = x.ocsp_responder_url; !url.empty()) {
       if (!http_place::parse(url))
         throw net::tls_error("ocsp.responder_url = \"" + url
@@ -179,8 +180,7 @@ actors::listener_options options_of(const std::string& name,
 } // namespace
 
 std::vector<actors::listener_options>
-listeners_of(const config::settings& from,
-             const std::vector<actors::listener_options>& before) {
+listeners_of(const config::settings& from) {
   std::vector<actors::listener_options> all;
   std::string problems;
   config::for_each_kind(from.listeners, [&](auto kind, const auto& of_kind) {
@@ -195,14 +195,10 @@ listeners_of(const config::settings& from,
           static_cast<actors::certificate_part>(x.ssl.peer_cert_as_username);
         one.clientid_from =
           static_cast<actors::certificate_part>(x.ssl.peer_cert_as_clientid);
-        const auto known =
-          std::find_if(before.begin(), before.end(),
-                       [&](const auto& b) { return b.id() == one.id(); });
         try {
-          one.tls = context_of(
-            config::listener_section(kind, name) + ".ssl_options", x.ssl,
-            one.id(), known == before.end() ? nullptr : known->tls.get(),
-            from.node.data_dir);
+          one.tls =
+            context_of(config::listener_section(kind, name) + ".ssl_options",
+                       x.ssl, one.id(), from.node.data_dir);
         } catch (const std::runtime_error& e) {
           problems += (problems.empty() ? "" : "\n") + std::string{e.what()};
         }
@@ -235,10 +231,10 @@ listeners_of(const config::settings& from,
 }
 
 std::shared_ptr<const net::tls_context>
-https_context_of(const config::settings& from, const net::tls_context* before) {
+https_context_of(const config::settings& from) {
   return from.https.enable
              || (from.device_files.enable && from.device_files.tls)
-           ? context_of("https.ssl_options", from.https_tls, "https", before,
+           ? context_of("https.ssl_options", from.https_tls, "https",
                         from.node.data_dir)
            : nullptr;
 }

@@ -12,20 +12,16 @@
 namespace troupe::server {
 
 /// Every listener that is enabled, certificates read.
-/// @param before  the open listeners: their session tickets stay good. Empty at
-///                the start.
 /// @throws std::runtime_error naming setting, file and what to do, a line for
 ///         each listener
 std::vector<actors::listener_options>
-listeners_of(const config::settings& from,
-             const std::vector<actors::listener_options>& before);
+listeners_of(const config::settings& from);
 
 /// What connections to the HTTP API have in common with `https.enable`, and
 /// null without.
-/// @param before  whose session tickets stay good; may be null.
 /// @throws std::runtime_error likewise
 std::shared_ptr<const net::tls_context>
-https_context_of(const config::settings& from, const net::tls_context* before);
+https_context_of(const config::settings& from);
 
 /// For those whose certificate has a responder to be asked.
 std::vector<ocsp_stapler::job>

@@ -152,7 +152,7 @@ health_options health_options_of(const config::settings& from) {
 }
 
 actors::node_options node_options_of(const config::settings& from) {
-  return node_options_of(from, listeners_of(from, {}));
+  return node_options_of(from, listeners_of(from));
 }
 
 actors::node_options

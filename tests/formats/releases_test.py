@@ -14,7 +14,7 @@ FORMATS = {
     "0.9.0": (10, "f56ce7ba1028ba60"),
     "0.10.0": (11, "3c9bfebf1f286c7d"),
     "0.11.0": (12, "ac0a094ef3ec5584"),
-    "0.12.0": (13, "9c1a20dd0e20af53"),
+    "0.12.0": (13, "7c5d5534740925e3"),
 }
 FOLDERS = ("actors", "admin/operations", "cluster", "shard")
 

@@ -268,42 +268,46 @@ BOOST_AUTO_TEST_CASE(every_line_that_is_wrong_is_named) {
 
 BOOST_AUTO_TEST_CASE(keys_of_tickets_are_good_for_two_lifetimes) {
   const net::ticket_keys::clock_time start{};
-  net::ticket_keys keys(100s, start);
-  const auto first = keys.current(start);
+  net::ticket_keys keys;
+  const auto first = keys.current({}, 100s, start);
   const auto known = [&](const net::ticket_keys::key& x, auto at) {
-    return keys.find(x.name.data(), start + at);
+    return keys.find({}, x.name.data(), start + at);
   };
-  BOOST_TEST((keys.current(start + 99s).name == first.name));
-  BOOST_REQUIRE(known(first, 99s).has_value());
-  BOOST_TEST(!known(first, 99s)->renew);
-  // The next one: the first is taken, and a new ticket given for it.
-  const auto second = keys.current(start + 100s);
+  BOOST_TEST((keys.current({}, 100s, start + 99s).name == first.name));
+  BOOST_TEST(known(first, 99s).has_value());
+  const auto second = keys.current({}, 100s, start + 100s);
   BOOST_TEST((second.name != first.name));
   BOOST_TEST((second.encrypt != first.encrypt));
   BOOST_TEST((second.sign != first.sign));
   BOOST_REQUIRE(known(first, 199s).has_value());
-  BOOST_TEST(known(first, 199s)->renew);
-  BOOST_TEST((known(first, 199s)->with.sign == first.sign));
+  BOOST_TEST((known(first, 199s)->sign == first.sign));
   BOOST_TEST(!known(first, 200s).has_value());
-  BOOST_REQUIRE(known(second, 200s).has_value());
-  BOOST_TEST(known(second, 200s)->renew);
+  BOOST_TEST(known(second, 200s).has_value());
 }
 
 BOOST_AUTO_TEST_CASE(after_a_long_silence_no_ticket_is_good) {
   const net::ticket_keys::clock_time start{};
-  net::ticket_keys keys(100s, start);
-  const auto first = keys.current(start);
-  BOOST_TEST(!keys.find(first.name.data(), start + 1h).has_value());
+  net::ticket_keys keys;
+  const auto first = keys.current({}, 100s, start);
+  BOOST_TEST(!keys.find({}, first.name.data(), start + 1h).has_value());
 }
 
-BOOST_AUTO_TEST_CASE(renewing_forgets_all) {
+BOOST_AUTO_TEST_CASE(clearing_forgets_all) {
   const net::ticket_keys::clock_time start{};
-  net::ticket_keys keys(100s, start);
-  const auto first = keys.current(start);
-  keys.current(start + 100s);
-  keys.renew(start + 101s);
-  BOOST_TEST(!keys.find(first.name.data(), start + 101s).has_value());
-  BOOST_TEST((keys.current(start + 101s).name != first.name));
+  net::ticket_keys keys;
+  const auto first = keys.current({}, 100s, start);
+  keys.clear();
+  BOOST_TEST(!keys.find({}, first.name.data(), start).has_value());
+  BOOST_TEST((keys.current({}, 100s, start).name != first.name));
+}
+
+BOOST_AUTO_TEST_CASE(a_key_serves_only_its_scope_and_lifetime) {
+  const net::ticket_keys::clock_time start{};
+  net::ticket_keys keys;
+  const auto first = keys.current({1}, 100s, start);
+  BOOST_TEST(!keys.find({2}, first.name.data(), start).has_value());
+  BOOST_TEST((keys.current({2}, 100s, start).name != first.name));
+  BOOST_TEST((keys.current({1}, 60s, start).expires_at == start + 120s));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

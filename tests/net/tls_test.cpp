@@ -20,9 +20,12 @@ namespace {
 
 using context_ptr = std::shared_ptr<const net::tls_context>;
 
-context_ptr context_of(const net::tls_options& how,
-                       const net::tls_context* replaces = nullptr) {
-  return std::make_shared<const net::tls_context>(how, "ssl:test", replaces);
+context_ptr context_of(net::tls_options how,
+                       const net::tls_context* replaces = nullptr,
+                       std::string_view name = "ssl:test") {
+  if (replaces != nullptr)
+    how.tickets = replaces->settings().tickets;
+  return std::make_shared<const net::tls_context>(how, name);
 }
 
 const certificates& files() {
@@ -449,8 +452,7 @@ BOOST_AUTO_TEST_CASE(it_does_not_when_whom_to_trust_has_changed) {
 
 BOOST_AUTO_TEST_CASE(sessions_of_one_listener_are_not_resumed_on_another) {
   const auto one = context_of(files().mutual());
-  const auto other = std::make_shared<const net::tls_context>(
-    files().mutual(), "ssl:other", one.get());
+  const auto other = context_of(files().mutual(), one.get(), "ssl:other");
   for (const int version : versions) {
     const auto ticket = ticket_of(one, version);
     auto how = only(version);

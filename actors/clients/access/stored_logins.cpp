@@ -86,9 +86,9 @@ private:
   mutable std::mutex mutex_; ///< guards the members below
   std::set<entry> unwritten_;
   auth::recent_marks vouched_{vouched_logins_max}; ///< entries plus one
-  entry next_ = 0;             ///< Buckets take turns.
-  std::size_t unanswered_ = 0; ///< writes of this round
-  bool is_writing_ = false;    ///< A round or its pause is under way.
+  entry next_ = 0;                                 ///< Buckets take turns.
+  std::size_t unanswered_ = 0;                     ///< writes of this round
+  bool is_writing_ = false; ///< A round or its pause is under way.
 };
 
 bool stored_logins::is_vouched_for(entry wanted) const {

@@ -14,7 +14,7 @@ troupe_suites(cluster_policies promotion_test.cpp disk_policy_test.cpp slow_disk
   start_gate_test.cpp cluster_clock_test.cpp reachability_test.cpp cut_edge_test.cpp
   edge_policies_test.cpp slow_node_test.cpp placement_policy_test.cpp
   placed_policies_test.cpp leader_zones_test.cpp
-  site_policy_test.cpp auto_join_test.cpp append_scheduler_test.cpp)
+  site_policy_test.cpp auto_join_test.cpp append_scheduler_test.cpp ticket_exchange_test.cpp)
 troupe_suites(cluster_members feed_test.cpp gaps_test.cpp edge_test.cpp moves_test.cpp
   early_claims_test.cpp slow_owners_test.cpp unlogged_test.cpp record_table_test.cpp
   stretched_test.cpp standby_test.cpp stalled_requests_test.cpp one_log_test.cpp
