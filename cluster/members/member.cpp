@@ -2,6 +2,7 @@
 
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/shards/node_storage.hpp"
+#include "actors/shards/reactor.hpp"
 #include "base/features/logins.hpp"
 #include "base/wall_time.hpp"
 #include "cluster/links/beginning.hpp"
@@ -563,8 +564,11 @@ bool member::take_node_message(links::node_id from, letter_kind kind,
     return true;
   case letter_kind::probe:
     if (const auto* node = shards_.node();
-        node != nullptr && !is_standby() && !roster_.is_standby(from))
-      slow_nodes_.receive(*node, from, decode_probe(bytes));
+        node != nullptr && !is_standby() && !roster_.is_standby(from)) {
+      const auto probe = decode_probe(bytes);
+      slow_nodes_.receive(*node->reactors[probe.number % node->reactors.size()],
+                          from, probe);
+    }
     return true;
   case letter_kind::member_list:
     if (const auto copy = decode_member_list(bytes);

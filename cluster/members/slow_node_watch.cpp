@@ -1,7 +1,6 @@
 #include "cluster/members/slow_node_watch.hpp"
 
-#include "actors/routing/metadata/cluster_versions.hpp"
-#include "actors/shards/reactor.hpp"
+#include "net/reactor.hpp"
 
 namespace troupe::cluster::members {
 
@@ -28,8 +27,8 @@ std::optional<delay_probe> slow_node_watch::next_probe() {
   return delay_probe{probes_sent_++, probe_clock_ns(), false};
 }
 
-void slow_node_watch::receive(const actors::shared_state& node,
-                              links::node_id from, delay_probe probe) {
+void slow_node_watch::receive(net::reactor& on, links::node_id from,
+                              delay_probe probe) {
   if (probe.is_answer) {
     const std::lock_guard lock(mutex_);
     if (probe.sent_ns >= 0)
@@ -38,10 +37,9 @@ void slow_node_watch::receive(const actors::shared_state& node,
     return;
   }
   probe.is_answer = true;
-  auto* on = node.reactors[probe.number % node.reactors.size()].get();
-  on->post([this, from, probe, on, before = on->cpu_time()]() mutable {
+  on.post([this, from, probe, &on, before = on.cpu_time()]() mutable {
     // While the reactor has worked, it was busy and not slow.
-    const auto worked_ns = (on->cpu_time() - before).count();
+    const auto worked_ns = (on.cpu_time() - before).count();
     if (worked_ns > 0 && probe.sent_ns < INT64_MAX - worked_ns)
       probe.sent_ns += worked_ns;
     std::vector answer{links::letter{from, links::lane::consensus,

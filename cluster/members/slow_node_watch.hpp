@@ -11,9 +11,9 @@
 #include <optional>
 #include <vector>
 
-namespace troupe::actors {
-struct shared_state;
-} // namespace troupe::actors
+namespace troupe::net {
+class reactor;
+} // namespace troupe::net
 
 namespace troupe::cluster::members {
 
@@ -29,8 +29,8 @@ public:
 
   /// Returns the probe to send to all storing nodes.
   std::optional<delay_probe> next_probe();
-  void receive(const actors::shared_state& node, links::node_id from,
-               delay_probe probe);
+  /// @param on  answers the probe.
+  void receive(net::reactor& on, links::node_id from, delay_probe probe);
 
   /// Call it once a second.
   void look(const cluster_view& view);

@@ -1,12 +1,16 @@
 // Which round trips make a node slow, and what follows for leadership.
 #include "cluster/members/leader_balancer.hpp"
 #include "cluster/members/slow_node_policy.hpp"
+#include "cluster/members/slow_node_watch.hpp"
+#include "net/reactor.hpp"
 #include "tests/cluster/members/view_support.hpp"
 
 #include <boost/test/unit_test.hpp>
 
 #include <functional>
+#include <future>
 #include <random>
+#include <thread>
 
 BOOST_AUTO_TEST_SUITE(slow_node_test)
 
@@ -68,7 +72,41 @@ struct probing_nodes {
   std::mt19937 random{1};
 };
 
+/// How much of its wait behind `task` a reactor takes off a probe's round trip.
+std::chrono::nanoseconds
+excused_behind(const std::function<void(troupe::net::reactor&)>& task) {
+  struct answers final : post {
+    void send(std::vector<troupe::cluster::links::letter>& all) override {
+      const auto& bytes = all.at(0).bytes;
+      probe.set_value(decode_probe(
+        {reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size()}));
+    }
+    std::promise<delay_probe> probe;
+  } transport;
+  auto answer = transport.probe.get_future();
+  slow_node_watch watch{100ms, transport};
+  troupe::net::reactor reactor{{}};
+  reactor.post([&] {
+    watch.receive(reactor, node_id{2}, {});
+    task(reactor);
+  });
+  reactor.start();
+  return std::chrono::nanoseconds{answer.get().sent_ns};
+}
+
 } // namespace
+
+BOOST_AUTO_TEST_CASE(a_reactor_that_works_is_not_late_but_one_that_waits_is) {
+  const auto work = [](troupe::net::reactor& on) {
+    for (const auto until = on.cpu_time() + 150ms; on.cpu_time() < until;)
+      continue;
+  };
+  const auto wait = [](troupe::net::reactor&) {
+    std::this_thread::sleep_for(150ms);
+  };
+  BOOST_TEST((excused_behind(work) >= 150ms));
+  BOOST_TEST((excused_behind(wait) < 50ms));
+}
 
 BOOST_FIXTURE_TEST_CASE(a_starved_node_hands_over_its_shards, probing_nodes) {
   BOOST_TEST(run(4, with_a(500)) == "a");
