@@ -43,7 +43,7 @@ from bench_cluster_rows import cluster_rows  # noqa: E402
 from bench_devices_rows import devices_rows  # noqa: E402
 from bench_doors_rows import door_rows  # noqa: E402
 from bench_durable_rows import durable_rows  # noqa: E402
-from bench_fleet import RATES, fleet_rows  # noqa: E402
+from bench_fleet import RATES, SECONDS, WARMUP_MAX_S, fleet_rows  # noqa: E402
 from bench_http_rows import http_rows  # noqa: E402
 from bench_machine import describe_hardware  # noqa: E402
 from bench_other import OTHER, OtherBroker, other_broker, rows_beside_other  # noqa: E402
@@ -60,9 +60,11 @@ from bench_traffic import Target, Testbed, running_broker  # noqa: E402
 from bench_traffic_rows import disk_rows, traffic_rows  # noqa: E402
 from bench_verdict import (FAILURES, NOT_COMPARED, Verdict, faults,  # noqa: E402
                            figures_with, lacks_baseline)
+from bench_waits import STEPS  # noqa: E402
 from broker_metrics import MetricsHistory  # noqa: E402
 from scripts.make_certs import CertificateError, make_certificates  # noqa: E402
 from scripts.testing.fetchers import Unavailable  # noqa: E402
+from tests.support.bank_fleet import REAL_DEVICES  # noqa: E402
 from tests.support.commit import describe_commit  # noqa: E402
 
 LAST_RELEASE = "0d77e6ea"
@@ -392,7 +394,8 @@ def make_parser() -> argparse.ArgumentParser:
                         help="only the rows that the benchmark page shows")
     parser.add_argument("--seconds", type=float, metavar="S",
                         help="of a continuous load, after a quarter as long a warm-up: "
-                        "8, with --quick 2; of access 2, with --quick 1")
+                        "8, with --quick 2; of access 2, with --quick 1; of each rate of fleet "
+                        f"{SECONDS}, after at most {WARMUP_MAX_S}")
     parser.add_argument("--flood-seconds", type=float, metavar="S",
                         help="of each flood of traffic: 60, with --quick 2")
     parser.add_argument("--nodes", type=int, choices=[1, 3], default=3,
@@ -400,6 +403,11 @@ def make_parser() -> argparse.ArgumentParser:
     parser.add_argument("--sessions", type=int, metavar="N",
                         help="of fleet: 2000000; of its rows waits and threads, which run only if "
                         f"--only names them: {SESSIONS}; with --quick 10000")
+    parser.add_argument("--beside", action="append", metavar="WORD", default=[],
+                        help="of waits: only the operations whose titles have this word, "
+                        "such as job")
+    parser.add_argument("--no-data-check", action="store_true",
+                        help="of fleet: leave out `troupe data check` of the multiplied devices")
     parser.add_argument("--minutes", type=float, metavar="N",
                         help="of durable-broadcast: 1, with --quick 0.1; its "
                         "whole figure is that of 10. Of cluster-endurance, "
@@ -420,6 +428,8 @@ def make_parser() -> argparse.ArgumentParser:
     parser.add_argument("--brief", action="store_true",
                         help="the baseline leaves a row once a regression is ruled out, and the "
                         "broker of --ports gets only the rows of the README")
+    parser.add_argument("--program", type=pathlib.Path, metavar="PROGRAM",
+                        help="the troupe to measure, in place of the one in --bin")
     parser.add_argument("--old", type=pathlib.Path, metavar="PROGRAM",
                         help=f"the baseline, in place of the last release ({LAST_RELEASE})")
     parser.add_argument("--previous", type=pathlib.Path, metavar="PROGRAM",
@@ -449,7 +459,13 @@ def check_options(args: argparse.Namespace) -> tuple[OtherBroker | None, Target 
         raise ValueError("--fleet-rates must be two rising numbers from 10 to 1000000")
     if args.sessions is not None and not 2_000 <= args.sessions <= 20_000_000:
         raise ValueError(f"--sessions must be from 2000 to 20000000, not {args.sessions}")
-    for option, program in (("--old", args.old), ("--previous", args.previous),
+    if (args.sessions or 0) % REAL_DEVICES != 0:
+        raise ValueError(f"--sessions must be a multiple of {REAL_DEVICES}, not {args.sessions}")
+    for word in args.beside:
+        if not any(word in x.title for x in STEPS):
+            raise ValueError(f"--beside {word} matches no operation of waits")
+    for option, program in (("--program", args.program), ("--old", args.old),
+                            ("--previous", args.previous),
                             ("--sm", args.sm and args.sm / "troupe")):
         if program and not (program.is_file() and os.access(program, os.X_OK)):
             raise ValueError(f"{option} names {program}, which is not an executable program")
@@ -498,6 +514,9 @@ def run_section(args: argparse.Namespace, section: str | None, chosen: list[Row]
     """Measures and prints the rows. Returns the results, and whether all rows have passed."""
     without = args.without + ([MOSQUITTO] if section in ON_DISK or other else [])
     programs = find_programs(args.bin.resolve(), without, section)
+    if args.program and programs[TROUPE]:
+        programs[TROUPE] = args.program.resolve()
+    programs["beside"], programs["data_check"] = args.beside, not args.no_data_check
     programs[OTHER], programs[RUNNING] = other, running
     programs["quick"] = args.quick
     programs["minutes"] = args.minutes or (
@@ -511,8 +530,10 @@ def run_section(args: argparse.Namespace, section: str | None, chosen: list[Row]
     # The rounds of a row that keeps its clusters running.
     programs["turns"] = args.rounds or (1 if args.quick else 3)
     short, usual_seconds = (1, 2) if section == "access" else (2, 8)
+    usual_seconds = SECONDS if section == "fleet" else usual_seconds
     seconds = args.seconds or (short if args.quick else usual_seconds)
-    times = ["--warmup", f"{seconds / 4:g}", "--duration", f"{seconds:g}"]
+    warmup = min(seconds / 4, WARMUP_MAX_S) if section == "fleet" else seconds / 4
+    times = ["--warmup", f"{warmup:g}", "--duration", f"{seconds:g}"]
     testbed = Testbed(programs, args.nodes, args.flood_seconds or (2 if args.quick else 60))
     if section in ON_TESTBED:
         programs["testbed"] = testbed
@@ -526,7 +547,9 @@ def run_section(args: argparse.Namespace, section: str | None, chosen: list[Row]
     if section == "traffic":
         stored["machine"]["seconds of a flood"] = f"{testbed.flood_seconds:g}"
         stored["machine"]["nodes"] = str(args.nodes)
-    if args.bin.resolve() == ROOT / "build/package/bin":
+    if args.program:
+        stored["machine"]["Troupe"] = first_line([programs[TROUPE] or "false", "--version"], "")
+    elif args.bin.resolve() == ROOT / "build/package/bin":
         stored["machine"]["build"] = "package, optimized with a profile"
     failed = False
     with certificates(chosen) as programs["certs"], testbed:

@@ -11,8 +11,7 @@ import random
 import time
 import typing
 
-from bench_bank import (as_run_failure, await_replicas, device_names, leader_and_followers,
-                        store_fleet)
+from bench_bank import as_run_failure, device_names, leader_and_followers, store_fleet
 from bench_cluster import Programs
 from bench_durable_rows import absolute
 from bench_nodes import prepared
@@ -54,12 +53,11 @@ def measure_threads(_: Row, programs: Programs, times: list[str]) -> Result:
     count = min(OPERATIONS_MAX, len(names) // 2)
     chosen = random.Random(1).sample(names, 2 * count)
     with prepared(programs) as nodes, contextlib.ExitStack() as stack, as_run_failure():
-        store_fleet(nodes, names)
+        store_fleet(nodes, programs, len(names), alone=programs["nodes"] == 1)
         if programs["nodes"] == 1:
             leader = entry = stack.enter_context(nodes.first_alone())
         else:
             nodes.start()
-            await_replicas(nodes)
             leader, entry = leader_and_followers(nodes)[:2]
         time.sleep(FLUSH_S)
         devices = stack.enter_context(contextlib.closing(Devices()))

@@ -17,7 +17,7 @@ from bench_bank import api_of, as_run_failure, device_names, leader_and_follower
 from bench_brokers import RunFailed
 from bench_cluster import Programs
 from bench_durable_rows import absolute
-from bench_nodes import Nodes, prepared, using
+from bench_nodes import Nodes, cpu_seconds, prepared, using
 from bench_probe import longest_waits
 from bench_rows import TROUPE, Figure, Result, Row
 from bench_traffic import total_cpu_seconds
@@ -37,6 +37,7 @@ EXPIRY_S = 8
 CONNECTED_MAX, EXPIRING_MAX = 6_000, 12_000
 DEADLINE_S = 900
 SETTLING_MAX_S = 20
+CANCEL = "that job is cancelled"
 RETAINED = "/mqtt/retainer/messages"
 
 
@@ -50,7 +51,6 @@ class Operations(contextlib.ExitStack):
         self.expiring = [f"visitor-{i}" for i in range(min(EXPIRING_MAX, len(names) // 8))]
         self.calm_cores = math.inf
         self.find_leader()
-        self.until(self.has_three_voters)  # The followers copy the fleet first.
 
     def find_leader(self) -> None:
         self.leader, self.probed, self.follower = leader_and_followers(self.nodes)
@@ -63,7 +63,11 @@ class Operations(contextlib.ExitStack):
         return answer
 
     def until(self, condition: typing.Callable[[], object]) -> None:
-        wait_until(condition, f"it has not ended after {DEADLINE_S} s", DEADLINE_S, interval=0.25)
+        wait_until(condition, f"it has not ended after {DEADLINE_S} s", DEADLINE_S, interval=0.1)
+
+    def cpu_seconds(self) -> dict[int, float]:
+        """By the process ID of each node that runs."""
+        return {pid: cpu_seconds(pid) for pid in self.nodes.pids if pid}
 
     def busy_cores(self, seconds: float) -> float:
         pids = self.nodes.pids
@@ -233,7 +237,7 @@ STEPS = (
     Step("up to 12,000 sessions expire", Operations.await_expiry, Operations.let_visitors_leave),
     Step("a sweep", Operations.await_sweep, Operations.store_commands),
     Step("a job is queued for every device", Operations.queue_job),
-    Step("that job is cancelled", Operations.cancel_job),
+    Step(CANCEL, Operations.cancel_job),
     Step("that job is deleted", Operations.delete_job),
     Step("up to 1,000 sessions are deleted at once", Operations.delete_sessions),
     Step("a web service fails one record", Operations.fail_one_record),
@@ -245,19 +249,26 @@ STEPS = (
     Step("the leader dies", Operations.kill_leader))
 
 
+def chosen_steps(words: list[str]) -> list[Step]:
+    """Those whose titles have one of the words, after the first, which measures the calm."""
+    return [x for x in STEPS if x is STEPS[0] or not words or any(w in x.title for w in words)]
+
+
 def measure_step(operations: Operations, step: Step) -> Result:
     """An operation that fails does not end the run, because the probe's waits still count."""
     found: Result = {"ok": True, "note": ""}
 
     def run() -> None:
-        began = time.monotonic()
+        began, before = time.monotonic(), operations.cpu_seconds()
         try:
             with as_run_failure():
                 found.update(step.run(operations) or {})
         except RunFailed as error:
             found.update(ok=False, note=f"FAILED: {error}"[:200])
+        found["took_s"] = time.monotonic() - began
         operations.settle()
         found["seconds"] = time.monotonic() - began
+        found["cpu_s"] = sum(x - before.get(pid, 0) for pid, x in operations.cpu_seconds().items())
 
     operations.find_leader()
     if step.prepare:
@@ -270,27 +281,30 @@ def measure_waits(_: Row, programs: Programs, times: list[str]) -> Result:
     names = device_names(programs)
     steps: Result = {}
     with prepared(programs, settings=SETTINGS) as nodes, as_run_failure():
-        store_fleet(nodes, names)
+        store_fleet(nodes, programs, len(names))
         nodes.start()
         print(f"\n{nodes.program}, {len(names):,} devices:\n\n"
-              "| beside | longest PUBACK, ms | longest CONNACK, ms | watched, s | note |\n"
-              "|---|---|---|---|---|", flush=True)
+              "| beside | longest PUBACK, ms | longest CONNACK, ms | took, s | watched, s "
+              "| CPU, s | note |\n" + "|---" * 7 + "|", flush=True)
         with Operations(nodes, names) as operations:
-            for step in STEPS:
+            for step in chosen_steps(programs.get("beside") or []):
                 found = steps[step.title] = measure_step(operations, step)
                 print(f"| {step.title} | {found['puback_ms']:,.0f} | {found['connack_ms']:,.0f} "
-                      f"| {found['seconds']:.0f} | {found['note']} |", flush=True)
+                      f"| {found['took_s']:.1f} | {found['seconds']:.0f} | {found['cpu_s']:.1f} "
+                      f"| {found['note']} |", flush=True)
             nodes.close()  # The nodes would otherwise commit the end of every connection.
     return {"steps": steps, "ok": all(x["ok"] for x in steps.values())}
 
 
 def waits_row() -> Row:
-    def figure(title: str) -> Figure:
+    def figure(title: str, step: str, *keys: str) -> Figure:
         def read(result: Result) -> float:
-            return max(result["steps"][title][key] for key in ("puback_ms", "connack_ms"))
+            return max(result["steps"].get(step, {}).get(key, math.nan) for key in keys)
         # A single longest wait is too noisy to fail a run.
-        return absolute(title, read, higher_is_better=False, compared=False)
+        return absolute(title, read, higher_is_better=False, compared=False, digits=1)
 
-    return Row("waits", "longest wait of a probe, ms", "", tuple(figure(x.title) for x in STEPS),
-               brokers=(TROUPE,), measure=measure_waits, once=True, on_demand=True,
-               baseline_may_fail=True)
+    figures = (*(figure(x.title, x.title, "puback_ms", "connack_ms") for x in STEPS),
+               figure("s until that job is cancelled", CANCEL, "took_s"),
+               figure("CPU-seconds of all nodes for that", CANCEL, "cpu_s"))
+    return Row("waits", "longest wait of a probe, ms", "", figures, brokers=(TROUPE,),
+               measure=measure_waits, once=True, on_demand=True, baseline_may_fail=True)

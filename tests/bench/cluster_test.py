@@ -223,6 +223,9 @@ class NodesTest(unittest.TestCase):
                                               ["--warmup", "1", "--duration", "3"])
         self.assertTrue(found["ok"], found)
         self.assertGreater(found["lower"]["log_bytes"], bench_fleet.PAYLOAD_BYTES)
+        cost = found["return"]
+        self.assertTrue(cost["compaction_us"] < cost["storing_us"] < cost["all_us"], cost)
+        self.assertGreater(cost["payment_ms"], 0)
         self.assertAlmostEqual(found["lower"]["deliveries_per_s"], 100, delta=40)
         self.assertAlmostEqual(found["higher"]["deliveries_per_s"], 300, delta=120)
 
@@ -240,8 +243,9 @@ class NodesTest(unittest.TestCase):
 
     def measure_fleet_row(self, name: str) -> dict:
         row, = (x for x in bench_fleet.fleet_rows() if x.name == name)
+        program = pathlib.Path(os.environ["TROUPE_PROGRAM"])
         with tempfile.TemporaryDirectory(prefix="troupe-test-") as folder:
-            return row.measure(row, {"troupe": pathlib.Path(os.environ["TROUPE_PROGRAM"]),
+            return row.measure(row, {"troupe": program, "bench": program.with_name("troupe-bench"),
                                      "folder": pathlib.Path(folder), "sessions": 2_000,
                                      "nodes": 3}, [])
 

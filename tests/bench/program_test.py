@@ -15,6 +15,7 @@ import unittest
 from scripts.free_ports import free_port
 from tests.bench.faulty_broker import FaultyBroker
 from tests.bench.mosquitto import Mosquitto
+from tests.support.client import Client
 
 BENCH = ""
 SHORT = ["--duration", "0.4", "--warmup", "0.1"]

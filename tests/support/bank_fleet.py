@@ -5,10 +5,12 @@ and a Will. The Will has a long delay, so that it stays stored while the device 
 """
 
 import itertools
+import os
 import resource
 import socket
 import struct
-from collections.abc import Callable, Iterable, Iterator, Sequence
+import subprocess
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
 from tests.support.client import Client
@@ -20,6 +22,12 @@ WEEK_S = 7 * 86_400
 #: Every device subscribes to this topic.
 NOTICES = "notice/all"
 BATCH = 500
+#: `multiply` copies the first so many devices.
+REAL_DEVICES = 1_000
+
+
+def device_name(number: int) -> str:
+    return f"atm-{number:08}"
 
 
 def status_topic(name: str) -> str:
@@ -57,6 +65,17 @@ def register(api: Any, names: Iterable[str]) -> None:
         assert (report["state"], report["failed"]) == ("done", 0), report
 
 
+def multiply(program: str | os.PathLike[str], size: int, data_dirs: Iterable[object]) -> None:
+    """Makes `size` devices of the real ones, in the data of stopped nodes.
+
+    @param program  bench/fleet's multiply_fleet"""
+    assert size % REAL_DEVICES == 0, f"{size} devices are no multiple of {REAL_DEVICES}"
+    prefix = os.path.commonprefix([device_name(0), device_name(REAL_DEVICES - 1)])
+    ended = subprocess.run([program, prefix, str(size // REAL_DEVICES), *map(str, data_dirs)],
+                           capture_output=True, text=True)
+    assert ended.returncode == 0, f"{program} has ended with {ended.returncode}: {ended.stderr}"
+
+
 def publish_each(port: int, topics: Iterable[str], payload: bytes, retain: bool = False) -> None:
     """Returns when all messages are acknowledged."""
     with Client(port).connect("") as client:
@@ -70,10 +89,9 @@ def publish_each(port: int, topics: Iterable[str], payload: bytes, retain: bool 
 class Devices:
     """The open connections of registered devices."""
 
-    def __init__(self, commands: Callable[[str], str] = command_topic) -> None:
+    def __init__(self) -> None:
         hard_limit = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
         resource.setrlimit(resource.RLIMIT_NOFILE, (hard_limit, hard_limit))
-        self.commands = commands
         self.connections: dict[str, Client] = {}
 
     def install(self, port: int, names: Iterable[str], expiry_s: int = WEEK_S) -> None:
@@ -81,7 +99,7 @@ class Devices:
         for batch in batches(names):
             for name in batch:
                 client = self.connections[name] = Client(port)
-                filters = (self.commands(name), f"config/{name}/#", NOTICES)
+                filters = (command_topic(name), f"config/{name}/#", NOTICES)
                 client.send_data(device_connect(name, expiry_s) + b"".join(
                     subscribe_packet(5, x, 1, i) for i, x in enumerate(filters, start=1))
                     + publish_packet(5, status_topic(name), b"in service", 1, 4, retain=True))
@@ -98,10 +116,10 @@ class Devices:
             self.install(port, batch, expiry_s)
             self.disconnect(batch)
 
-    def resume(self, port: int, names: Iterable[str]) -> None:
+    def resume(self, port: int, names: Iterable[str], source: str = "") -> None:
         for batch in batches(names):
             for name in batch:
-                self.connections[name] = Client(port)
+                self.connections[name] = Client(port, source=source)
                 self.connections[name].send_data(device_connect(name))
             for name in batch:
                 answer = self.connections[name].expect(CONNACK)
