@@ -7,6 +7,13 @@ if(TROUPE_RAFT)
   set_tests_properties(scale_aging_3_nodes PROPERTIES TIMEOUT 2400)
 endif()
 
+troupe_scripts(scale TIER long LABELS scale TIMEOUT 1800 ${heap}
+  TROUPE_MULTIPLY_FLEET=$<TARGET_FILE:multiply_fleet> SCRIPTS background)
+also_with_three_nodes(scale_background)
+if(TROUPE_RAFT)
+  set_tests_properties(scale_background_3_nodes PROPERTIES TIMEOUT 2400)
+endif()
+
 # Some cases need the connectors and back ends that use HTTP.
 if(TROUPE_CURL)
   troupe_scripts(scale TIER standard LABELS scale TIMEOUT 900 ${heap} SCRIPTS calls)

@@ -31,6 +31,7 @@ class Bank(contextlib.ExitStack):
         self.settings = (*SETTINGS, *settings)
         self.devices = Devices()
         self.nodes: list[Any] = []
+        self.api: Any = None
         try:
             self.directory = pathlib.Path(
                 self.enter_context(tempfile.TemporaryDirectory(prefix="troupe-test-")))
@@ -48,16 +49,19 @@ class Bank(contextlib.ExitStack):
     def node(self) -> Any:
         return self.nodes[0]
 
-    def start(self) -> None:
+    def start(self, *settings: str) -> None:
         if self.cluster:
             self.nodes = self.cluster.nodes
             for node, heap in zip(self.nodes, self.heaps):
-                node.start(env=heap.environment)
+                node.start(*settings, env=heap.environment)
         else:
-            self.nodes = [Broker(*self.settings, directory=self.directory, http=True, wait=False,
-                                 env=self.heaps[0].environment)]
+            self.nodes = [Broker(*self.settings, *settings, directory=self.directory, http=True,
+                                 wait=False, env=self.heaps[0].environment)]
         for node in self.nodes:
             node.wait_until_ready()
+        if self.api:
+            self.api.connection.close()
+            self.api.port = self.api.connection.port = self.node.http_port
 
     def stop(self) -> None:
         self.devices.close()
@@ -72,8 +76,6 @@ class Bank(contextlib.ExitStack):
         self.stop()
         yield
         self.start()
-        self.api.connection.close()
-        self.api.port = self.api.connection.port = self.node.http_port
 
     def retain(self, topics: Iterable[str], payload: bytes) -> None:
         """An empty payload clears the topics."""
