@@ -1,6 +1,7 @@
 """Writes docs/reference/benchmarks.md from the results of `./dev bench`."""
 
 import dataclasses
+import re
 
 import bench_sizing
 from bench_published import INTRODUCTION, METHOD, SECTIONS, Line, Section
@@ -81,11 +82,11 @@ def deviations(section: Section, results: dict[str, dict]) -> list[str]:
     return notes
 
 
-def render(section: Section, stored: Stored) -> str:
+def render(section: Section, stored: Stored, keys: tuple[str, ...] = SECTION_FACTS) -> str:
     section = dataclasses.replace(section, peer=stored.get("peer", section.peer))
     rabbitmq = stored.get(RABBITMQ, "")
     table = [measured_line(section, x, stored["rows"], bool(rabbitmq)) for x in section.lines]
-    notes = [f"- Run with {facts(stored['machine'], SECTION_FACTS)}",
+    notes = [f"- Run with {facts(stored['machine'], keys)}",
              *deviations(section, stored["rows"])]
     return section_text(section, table, notes, rabbitmq)
 
@@ -97,4 +98,16 @@ def render_page(commit: str, measured: dict[str | None, Stored]) -> str:
     costs = bench_sizing.measured_costs(texts)
     return "\n\n".join([INTRODUCTION, METHOD, machine_line(commit, list(measured.values())),
                         *texts.values(),
+                        *([bench_sizing.render_sizing(costs)] if costs else [])]) + "\n"
+
+
+def with_section(page: str, name: str | None, stored: Stored) -> str:
+    """Replaces one section, which then names its own commit and machine, and the sizing table."""
+    head, *rest = re.split(r"\n\n(?=## )", page.removesuffix("\n"))
+    texts = {text.partition("\n")[0].removeprefix("## "): text for text in rest}
+    texts[SECTIONS[name].heading] = render(SECTIONS[name], stored,
+                                           ("Troupe", *MACHINE_FACTS, "date", *SECTION_FACTS))
+    texts.pop(bench_sizing.HEADING, None)
+    costs = bench_sizing.measured_costs(texts)
+    return "\n\n".join([head, *texts.values(),
                         *([bench_sizing.render_sizing(costs)] if costs else [])]) + "\n"

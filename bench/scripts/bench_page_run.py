@@ -3,7 +3,7 @@
 
 It needs an idle machine and a checkout without changes. Each finished section is kept, so that
 the same command continues after an interruption. A later run with --ports or --other measures
-only the section of that broker.
+only the section of that broker. With --fleet-from, nothing is measured.
 """
 
 import argparse
@@ -15,9 +15,10 @@ import time
 
 sys.dont_write_bytecode = True
 import bench  # noqa: E402
+from bench_fleet import FULL  # noqa: E402
 from bench_machine import describe_hardware, require_commit, require_idle  # noqa: E402
 from bench_other import OTHER, OtherBroker  # noqa: E402
-from bench_page import render_page  # noqa: E402
+from bench_page import render_page, with_section  # noqa: E402
 from bench_published import SECTIONS  # noqa: E402
 from bench_readme import PAGE, write_readmes  # noqa: E402
 from bench_report import Stored  # noqa: E402
@@ -69,6 +70,22 @@ def complete_section(args: argparse.Namespace, name: str | None, file: pathlib.P
     return stored
 
 
+def publish_fleet(file: pathlib.Path) -> None:
+    """Takes the fleet's section from the raw rounds of `./dev bench fleet`."""
+    try:
+        stored: Stored = json.loads(file.read_text()).get("fleet", {})
+    except (OSError, ValueError) as error:
+        raise SystemExit(f"bench: {file} cannot be read: {error}") from None
+    rounds = stored.get("rows", {}).get("fleet", {}).get("rounds", {}).get(TROUPE)
+    if not rounds or any(x["sessions"] // 1_000 != FULL.sessions // 1_000 for x in rounds):
+        raise SystemExit(f"bench: {file} has no run of the row fleet with {FULL.sessions:,} "
+                         "devices, on which the sizing table is based")
+    stored["rows"] = {"fleet": {"rounds": {TROUPE: rounds}}}  # The page has no baseline.
+    page = ROOT / PAGE
+    page.write_text(with_section(page.read_text(), "fleet", stored))
+    print(f"bench: wrote {page}")
+
+
 def make_parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="./dev bench page", description=__doc__)
     bench.add_shared_options(parser)
@@ -77,12 +94,18 @@ def make_parser() -> argparse.ArgumentParser:
     parser.add_argument("--quick", action="store_true",
                         help="a rehearsal with one short round, on any machine and checkout; its "
                         "page stays in build/bench/page/")
+    parser.add_argument("--fleet-from", type=pathlib.Path, metavar="FILE",
+                        help="rewrite only the fleet's section and the sizing table, from the "
+                        "benchmarks.json of `./dev bench fleet`")
     return parser
 
 
 def main() -> int:
     parser = make_parser()
     args = parser.parse_args()
+    if args.fleet_from:
+        publish_fleet(args.fleet_from)
+        return 0
     try:
         other, running = bench.check_options(bench.options_with(**vars(args)))
     except ValueError as error:

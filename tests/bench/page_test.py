@@ -7,6 +7,7 @@ The environment variable TROUPE_PROGRAM names the broker, beside which troupe-be
 
 import contextlib
 import io
+import json
 import os
 import pathlib
 import re
@@ -174,6 +175,26 @@ class PageTest(Checkout):
         with self.assertRaisesRegex(SystemExit, "busy"):
             self.run_command()
         self.assertEqual(set(self.loads), rows_of("traffic"))
+
+    def test_a_run_of_the_whole_fleet_replaces_only_its_section_and_the_sizing(self) -> None:
+        def publish(sessions: int) -> int:
+            rounds = {"troupe": [{"ok": True, "sessions": sessions}], "old": [{"ok": False}]}
+            file = self.root / "benchmarks.json"
+            file.write_text(json.dumps({"fleet": {"machine": {"Troupe": "1234abcd", "rounds": "1"},
+                                                  "rows": {"fleet": {"rounds": rounds}}}}))
+            return self.run_command("--fleet-from", str(file))
+
+        def sections() -> set[str]:
+            return set((self.root / PAGE).read_text().split("\n## "))
+
+        before = sections()
+        with self.assertRaisesRegex(SystemExit, "no run of the row fleet with 2,000,000 devices"):
+            publish(200_000)
+        self.assertEqual((publish(2_000_000), self.loads), (0, {}))
+        fleet, sizing = sorted(sections() - before)
+        self.assertRegex(fleet, r"(?s)^Fleet.* 7 \|\n\n- Run with Troupe: 1234abcd; rounds: 1\n$")
+        self.assertRegex(sizing, "^Sizing\n")
+        self.assertEqual(len(sections()), len(before))
 
     def test_a_rehearsal_runs_anywhere_and_never_reaches_the_manual(self) -> None:
         self.busy_cores.return_value = 2
