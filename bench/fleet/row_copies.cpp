@@ -7,6 +7,8 @@
 #include "shard/state/row_codec.hpp"
 #include "storage/keys.hpp"
 
+#include <boost/endian/conversion.hpp>
+
 #include <algorithm>
 #include <cassert>
 #include <format>
@@ -134,9 +136,12 @@ void row_copies::rename(const stored_row& from, std::string_view prefix,
 void row_copies::renumber_filter(row_family family, stored_row& row,
                                  std::uint32_t copy) const {
   if (family == row_family::filter) {
-    auto filter = decoded{family, row}.filter;
-    filter.id += copy * filter_span_;
-    row.value = shard::encode_row(filter);
+    // In place, because the rows of an earlier release have fewer fields.
+    constexpr std::size_t id_offset = 16; // see docs/formats/state.md
+    assert(row.value.size() >= id_offset + filter_size);
+    auto* id = reinterpret_cast<unsigned char*>(row.value.data()) + id_offset;
+    boost::endian::store_little_u32(id, boost::endian::load_little_u32(id)
+                                          + copy * filter_span_);
   } else if (family == row_family::holder) {
     const auto id = filter_of_holder(row.key);
     if (id == 0 || common_filters_.contains(id)) // 0 is the cursor.
