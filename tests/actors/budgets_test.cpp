@@ -80,6 +80,22 @@ BOOST_AUTO_TEST_CASE(one_shard_has_as_many_claims_under_way_as_sixteen) {
   }
 }
 
+BOOST_AUTO_TEST_CASE(a_claim_behind_answered_ones_is_not_taken_for_lost) {
+  connect_queue queue{1, [](shard::client_ref) {}};
+  for (std::uint32_t i = 0; i < 1'000; ++i)
+    queue.enter(0, {i, 1});
+  for (std::uint32_t second = 1; second <= 200; ++second) { // 0 is lost.
+    queue.leave({second, 1});
+    queue.tick();
+    BOOST_TEST_REQUIRE(queue.progress_before({999, 1}).has_value());
+  }
+  BOOST_TEST(!queue.is_waiting({999, 1}));
+  BOOST_TEST(!queue.progress_before({0, 1}).has_value());
+  for (std::uint64_t i = 0; i < connect_queue::slot_ticks_max; ++i)
+    queue.tick();
+  BOOST_TEST(!queue.progress_before({999, 1}).has_value());
+}
+
 BOOST_AUTO_TEST_CASE(one_shard_has_as_many_reads_under_way_as_sixteen) {
   for (const std::size_t shards : {1, 16}) {
     feed_client node{shard::life_of(2, 1), 7};

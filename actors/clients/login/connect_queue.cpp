@@ -37,15 +37,21 @@ void connect_queue::leave(shard::client_ref who) {
   }
   clients.claiming.erase(found.mapped());
   ++clients.answers;
+  clients.flows_until = ticks_ + slot_ticks_max;
   fill_slots(clients);
 }
 
 std::optional<std::uint32_t>
 connect_queue::progress_before(shard::client_ref who) const {
   const auto found = places_.find(shard::connection_number(who));
-  if (found == places_.end() || found->second->slot_until != 0)
+  if (found == places_.end())
     return std::nullopt;
   return lines_[found->second->shard_number].answers;
+}
+
+bool connect_queue::is_waiting(shard::client_ref who) const {
+  const auto found = places_.find(shard::connection_number(who));
+  return found != places_.end() && found->second->slot_until == 0;
 }
 
 void connect_queue::tick() {
@@ -55,6 +61,8 @@ void connect_queue::tick() {
     while (!claiming.empty() && claiming.front().slot_until <= ticks_) {
       places_.erase(shard::connection_number(claiming.front().who));
       claiming.pop_front();
+      if (ticks_ < clients.flows_until)
+        break;
     }
     fill_slots(clients);
   }

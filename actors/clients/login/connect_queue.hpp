@@ -19,7 +19,9 @@ class connect_queue {
 public:
   static constexpr std::size_t slots_max = 2'048; ///< of all shards
   /// A claim keeps its slot for this many calls of `tick` at most, because it
-  /// may be lost, or wait for another shard or a silent node.
+  /// may be lost, or wait for another shard or a silent node. While others are
+  /// answered, it may just wait at the `claim_gate`, so only the oldest
+  /// expires.
   static constexpr std::uint64_t slot_ticks_max = 10;
 
   /// Is told that a waiting client has got a slot. It must not call the queue.
@@ -31,11 +33,10 @@ public:
   bool enter(std::uint16_t number, shard::client_ref who);
   /// The client's claim is answered, or it stops waiting. It may be unknown.
   void leave(shard::client_ref who);
-  /// For a client without a slot, the count of its shard's answered claims.
+  /// The count of its shard's answered claims, until the client's slot expires.
   std::optional<std::uint32_t> progress_before(shard::client_ref who) const;
-  bool is_waiting(shard::client_ref who) const {
-    return progress_before(who).has_value();
-  }
+  /// Whether the client has no slot yet.
+  bool is_waiting(shard::client_ref who) const;
   /// Call it once a second.
   void tick();
 
@@ -49,6 +50,7 @@ private:
     std::list<place> claiming;
     std::list<place> waiting;
     std::uint32_t answers = 0;
+    std::uint64_t flows_until = 0; ///< a tick
   };
 
   std::size_t slots_per_shard() const noexcept;
