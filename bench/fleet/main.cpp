@@ -182,11 +182,12 @@ int main(int argc, char** argv) try {
   bench::row_copies copies{argv[1],
                            static_cast<std::uint32_t>(std::stoul(argv[2]))};
   std::deque<replica> replicas;
-  for (int i = 3; i < argc; ++i)
-    if (replicas.emplace_back(argv[i], copies).rows().of_devices
-        != replicas.front().rows().of_devices)
+  for (int i = 3; i < argc; ++i) {
+    const auto& rows = replicas.emplace_back(argv[i], copies).rows();
+    if (rows.of_devices != replicas.front().rows().of_devices)
       throw std::invalid_argument{std::string{argv[i]}
                                   + " has other devices than " + argv[3]};
+  }
   copies.take_seed(replicas.front().rows());
   const auto files = replicas.front().write_files(copies);
   for (; !replicas.empty(); replicas.pop_back()) {
