@@ -247,9 +247,10 @@ devices::change read_device_part(device_wire::Change::Reader from,
                                  string_of(at.getPayload()),
                                  string_of(at.getTenant()), at.getThrottled()}};
   }
-  case Change::PUT_JOB:
-    return {devices::put_job{read_device_part(from.getPutJob(), in),
-                             from.getPutJob().getCancelsRunning()}};
+  case Change::PUT_JOB: {
+    const auto at = from.getPutJob();
+    return {devices::put_job{read_device_part(at, in), at.getCancelsRunning()}};
+  }
   case Change::QUEUE_EXECUTIONS: {
     const auto at = from.getQueueExecutions();
     return {devices::queue_executions{
