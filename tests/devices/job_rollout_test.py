@@ -440,15 +440,20 @@ class LargeCancellation(Jobs):
         with self.registry.connect(self.broker.port, "away", **session) as device:
             self.assertEqual("second", device.next_on("jobs/notify-next")["execution"]["jobId"])
 
-    def test_a_cancellation_logs_nothing_for_devices_that_are_offline(self) -> None:
+    def test_a_cancellation_reads_no_rows_of_devices_that_are_offline(self) -> None:
+        def rows_read() -> float:
+            return float(sum(
+                self.broker.metric(f'troupe_storage_rows_examined_total{{path="{x}"}}')
+                for x in ("log", "beside")))
+
         self.create(document=FIRMWARE)
         self.wait_for(queued=1_400)
-        before = self.broker.metric("troupe_storage_log_bytes_total")
+        self.broker.end()  # The rows are on the disk afterwards.
+        self.restart(*DOWNLOADS)
+        before = rows_read()
         self.api.post("/jobs/fw/cancel")
         self.wait_until_settled()
-        # The names alone would take more.
-        self.assertLess(self.broker.metric("troupe_storage_log_bytes_total") - before,
-                        8 * len(self.OFFLINE))
+        self.assertLess(rows_read() - before, len(self.OFFLINE) / 2)
 
     def test_a_forced_cancellation_ends_the_executions_of_a_desired_state(self) -> None:
         self.api.post("/jobs", {"id": "fw", "target": {"kind": "atm"}, "desired": {"n": 1}}, 201)
