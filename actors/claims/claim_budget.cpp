@@ -10,9 +10,10 @@ namespace troupe::actors {
 
 namespace {
 
-constexpr std::size_t open_claims = 256;
-/// Each such time in a commit's base adds `open_claims`, up to eight times.
-constexpr std::chrono::milliseconds base_per_open_claims{4};
+constexpr std::size_t open_claims = 128;
+/// Each such time by which a commit's base is slow adds `open_claims`.
+constexpr std::chrono::milliseconds base_per_open_claims{2};
+constexpr std::size_t open_claims_factor_max = 16;
 constexpr std::size_t claim_share_min = 16;
 /// Any number of idle nodes may begin at once.
 constexpr std::size_t idle_claim_share = 32;
@@ -44,8 +45,10 @@ void claim_budget::review(std::size_t shards, std::chrono::nanoseconds base,
   // Otherwise larger entries would raise the base, and that the budget again.
   base_ = now >= quiet_at_ ? base : std::min(base_, base);
   const auto claims = shard::link_share(open_claims, shards);
-  total_ = std::min<std::size_t>(claims + claims * base_ / base_per_open_claims,
-                                 8 * claims);
+  const auto slow_by = std::max(base_ - commit_times::slow_base, {});
+  total_ =
+    std::min<std::size_t>(claims + claims * slow_by / base_per_open_claims,
+                          open_claims_factor_max * claims);
 }
 
 std::uint16_t claim_budget::share_of(std::uint32_t node) const {

@@ -69,6 +69,7 @@ class Sharing(Case):
         nodes[0].restart()
         eventually(lambda: self.resumes(nodes[0], *tickets[0]))
 
+    @long_tier
     def test_a_ticket_gives_nothing_with_other_trust_or_a_bad_certificate(self):
         lists = self.folder / "crl.pem"
         lists.write_text(self.ca.crl())
@@ -86,6 +87,7 @@ class Sharing(Case):
         b.ask("reload")
         self.assertFalse(self.resumes(b, ticket))
 
+    @long_tier
     def test_no_file_log_or_answer_has_a_key(self):
         nodes = self.start()
         self.shared_ticket(nodes[0], nodes)
