@@ -27,7 +27,7 @@ std::uint64_t backup_checksum(const backup_reply& reply) noexcept {
 }
 
 void compress_rows(backup_reply& reply) {
-  backup_reply inner{.rows = std::exchange(reply.rows, {})};
+  backup_reply inner{.life = reply.life, .rows = std::exchange(reply.rows, {})};
   reply.compressed_rows = base::compress(encode_backup_reply(inner));
   if (reply.compressed_rows.empty())
     reply.rows = std::move(inner.rows);

@@ -136,6 +136,7 @@ void backup_port::read_later(const backup_request& request) {
     auto made = request.step == backup_step::measure
                   ? rows->measure()
                   : rows->read(request.family, request.first_key);
+    made.life = request.life; // A reply without one cannot be decoded.
     if (compresses && !made.rows.empty())
       compress_rows(made);
     on->post([this, request, alive, reply = std::move(made)]() mutable {
