@@ -28,6 +28,7 @@ std::optional<devices::device> presence_tracker::want(const std::string& name,
                                                       row_wants& to) {
   auto device = table_.want_and_peek(name, to);
   if (device) {
+    device->name = name; // An outline lacks it.
     table_.want_counts(device->settings, to);
     kinds_.want(device->settings.kind, to);
   }
