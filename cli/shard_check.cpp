@@ -25,6 +25,11 @@ std::string number(std::uint32_t filter) {
   return "filter " + std::to_string(filter);
 }
 
+shard::time_point will_timer_of(const shard::session_row& x) {
+  return x.will_due == shard::never ? shard::never
+                                    : std::min(x.will_due, x.early_timer);
+}
+
 /// Keeps the last row.
 struct one_row final : shard::row_target {
   shard::session_row session;
@@ -301,7 +306,7 @@ void shard_check::load_session(const std::string& client_id,
         shard::owned_key(shard_, shard::owner_key(x.index_node, client_id))))
     tell(client_id + " has an owner, but is not among those that have");
   for (const auto& [due, kind] :
-       {std::pair{x.will_due, timer_kind::will},
+       {std::pair{will_timer_of(x), timer_kind::will},
         std::pair{x.expiry_timer(), timer_kind::session},
         std::pair{x.claim_due, timer_kind::claim}})
     if (due != shard::never
@@ -349,10 +354,11 @@ void shard_check::compare_timer(const std::string& client_id, timer_kind kind,
   const auto session = session_of(client_id);
   if (session.record == nullptr)
     tell(client_id + " has a timer of its " + name + ", but no session");
-  else if (due
-           != (kind == timer_kind::will      ? session.will_due
-               : kind == timer_kind::session ? session.expiry_timer()
-                                             : session.claim_due))
+  // A return may have left a Will's timer beside that of the expiry.
+  else if (kind == timer_kind::claim
+             ? due != session.claim_due
+             : due != session.expiry_timer()
+                 && (kind != timer_kind::will || due != will_timer_of(session)))
     tell(client_id + " has a timer of its " + name
          + " that its session does not know");
 }

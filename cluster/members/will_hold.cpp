@@ -34,6 +34,12 @@ public:
     if (row.will_due != shard::never) // The recovery is being repeated.
       rows_.timer({row.will_due, shard::timer_kind::will, client_id}, false,
                   {});
+    // A return may have left timers, which the Will's new one replaces.
+    if (const auto early = std::exchange(row.early_timer, shard::never);
+        early != shard::never)
+      for (const auto kind :
+           {shard::timer_kind::will, shard::timer_kind::session})
+        rows_.timer({early, kind, client_id}, false, {});
     row.will_held = true;
     row.will_due = now_ + std::max(usual, hold_);
     rows_.timer({row.will_due, shard::timer_kind::will, client_id}, true, {});

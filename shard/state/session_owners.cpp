@@ -374,7 +374,7 @@ session_owners::time_passed(const timer_key& key, time_point now) {
     if (!row->only_holds_will())
       expired = row->user;
     end_session(key.of, now);
-  } else if (key.kind == timer_kind::session && row->early_timer == key.due) {
+  } else if (key.kind != timer_kind::claim && row->early_timer == key.due) {
     sessions_.set_expiry(key.of, sessions_.change(key.of), row->expires, false);
   } else if (key.kind == timer_kind::claim && row->claim_due == key.due) {
     end_wait(key.of, now);

@@ -13,6 +13,7 @@
 #include "shard/will_queue.hpp"
 
 #include <algorithm>
+#include <cassert>
 #include <map>
 #include <span>
 #include <utility>
@@ -125,6 +126,56 @@ bool is_ending(const shard_outbox& outbox, const inbound_command& release) {
   return found;
 }
 
+/// The timer row of a Will with a shorter delay is soon due anyway.
+constexpr std::chrono::minutes lasting_will_delay{10};
+
+time_point will_timer(const session_row& row) {
+  return row.will_due == never ? never
+                               : std::min(row.will_due, row.early_timer);
+}
+
+/// A Will's timer row outlasts a return only at the time of the expiry's row,
+/// so that `early_timer` names both. A session thus has at most one stale row
+/// of each kind.
+/// @param may_stay  lets earlier timer rows stay in place.
+void set_deadlines(shard_context& context, const std::string& client_id,
+                   session_row& row, time_point expires, time_point will_due,
+                   bool may_stay) {
+  const auto remove = [&](time_point at, timer_kind kind) {
+    if (at != never)
+      context.timers.remove({at, kind, client_id});
+  };
+  const auto add = [&](time_point at, timer_kind kind) {
+    if (at != never)
+      context.timers.add({at, kind, client_id});
+  };
+  const auto expiry_was = row.expiry_timer();
+  const auto will_was = will_timer(row);
+  const auto stale_at =
+    context.has(base::features::lasting_timers) ? expiry_was : never;
+  auto expiry_at = may_stay ? std::min(expiry_was, expires) : expires;
+  if (may_stay && row.will != nullptr && row.will->delay >= lasting_will_delay)
+    expiry_at = std::min(expiry_at, will_due);
+  row.expires = expires;
+  row.will_due = will_due;
+  row.early_timer = expiry_at < expires ? expiry_at : never;
+  assert(row.expiry_timer() == expiry_at);
+  const auto will_at = will_timer(row);
+  if (expiry_at != expiry_was) {
+    remove(expiry_was, timer_kind::session);
+    add(expiry_at, timer_kind::session);
+    if (stale_at != will_at)
+      remove(stale_at, timer_kind::will);
+  }
+  if (will_at == will_was)
+    return;
+  if (will_was != stale_at)
+    remove(will_was, timer_kind::will);
+  if (will_at == stale_at) // `add` takes a row for new unless it was removed.
+    remove(will_at, timer_kind::will);
+  add(will_at, timer_kind::will);
+}
+
 } // namespace
 
 // ---- for the owners --------------------------------------------------------
@@ -162,31 +213,23 @@ void session_store::take_over(const std::string& client_id, session_row& row,
 
 void session_store::arm(const std::string& client_id, session_row& row,
                         time_point session_row::* of, time_point due) {
-  if (of == &session_row::expires)
-    return set_expiry(client_id, row, due,
-                      context_.has(base::features::lasting_timers));
-  const auto kind =
-    of == &session_row::will_due ? timer_kind::will : timer_kind::claim;
   if (row.*of == due)
     return;
-  if (row.*of != never)
-    context_.timers.remove({row.*of, kind, client_id});
-  row.*of = due;
+  if (of != &session_row::claim_due)
+    return set_deadlines(context_, client_id, row,
+                         of == &session_row::expires ? due : row.expires,
+                         of == &session_row::will_due ? due : row.will_due,
+                         context_.has(base::features::lasting_timers));
+  if (row.claim_due != never)
+    context_.timers.remove({row.claim_due, timer_kind::claim, client_id});
+  row.claim_due = due;
   if (due != never)
-    context_.timers.add({due, kind, client_id});
+    context_.timers.add({due, timer_kind::claim, client_id});
 }
 
 void session_store::set_expiry(const std::string& client_id, session_row& row,
                                time_point due, bool may_stay) {
-  const auto armed = row.expiry_timer();
-  row.expires = due;
-  row.early_timer = may_stay && armed < due ? armed : never;
-  if (row.expiry_timer() == armed)
-    return;
-  if (armed != never)
-    context_.timers.remove({armed, timer_kind::session, client_id});
-  if (due != never)
-    context_.timers.add({due, timer_kind::session, client_id});
+  set_deadlines(context_, client_id, row, due, row.will_due, may_stay);
 }
 
 /// @param row  to be changed.

@@ -6,6 +6,8 @@
 
 #include <boost/test/unit_test.hpp>
 
+#include <random>
+
 BOOST_AUTO_TEST_SUITE(background_test)
 
 using namespace troupe::shard;
@@ -38,8 +40,10 @@ struct fleet : durable_shard {
   }
   /// Sweeps once. @returns the rows that it has not read by key.
   std::uint64_t scanned_rows() {
-    snapshot();
+    snapshot(); // The pages that cursors have passed are found,
+    snapshot(); // and deleted.
     state.sweep(now);
+    BOOST_REQUIRE(reads.size() == 1U);
     find_next();
     const auto count = std::get<clean_finds>(found.front()).scanned_rows;
     answer_next();
@@ -48,8 +52,14 @@ struct fleet : durable_shard {
   }
   std::string slowest() const { return state.pins().at(0).client_id; }
 
-  void connect(std::uint32_t expiry = 100) {
-    (*this)(claim_command{"c", {1, 1, 0}, false, expiry, nullptr});
+  void connect(std::chrono::seconds will_delay = 0s) {
+    std::shared_ptr<will_record> will;
+    if (will_delay != 0s) {
+      will = std::make_shared<will_record>();
+      will->message = make_message("will", "gone");
+      will->delay = will_delay;
+    }
+    (*this)(claim_command{"c", {1, 1, 0}, false, 100, will});
   }
   void disconnect(std::uint32_t expiry = 100) {
     (*this)(release_command{"c",
@@ -57,7 +67,7 @@ struct fleet : durable_shard {
                             effects.grants.back().epoch,
                             std::make_shared<session_record>(),
                             expiry,
-                            release_command::will_fate::discard});
+                            release_command::will_fate::publish});
   }
   /// Flushes. @returns how many rows of the family that has written or deleted.
   std::ptrdiff_t written_rows(row_family family) {
@@ -170,6 +180,62 @@ BOOST_AUTO_TEST_CASE(returns_leave_one_timer_row_and_the_expiry_is_punctual) {
   BOOST_TEST(again->disk.size(row_family::timer) == 0U);
 }
 
+BOOST_AUTO_TEST_CASE(
+  a_return_deletes_no_timer_row_of_a_will_with_a_long_delay) {
+  for (const std::uint32_t expiry : {3'600U, 9'000U, never_expires}) {
+    fleet shard;
+    shard.connect(1h);
+    shard.disconnect(expiry);
+    shard.snapshot();
+    const auto timers = shard.disk.rows(row_family::timer);
+    for (int i = 0; i < 3; ++i) {
+      shard.wait(10s);
+      shard.connect(1h);
+      BOOST_TEST(shard.written_rows(row_family::timer) == 0);
+      shard.disconnect(expiry);
+      shard.snapshot();
+      BOOST_TEST((shard.disk.rows(row_family::timer) == timers));
+    }
+  }
+}
+
+BOOST_AUTO_TEST_CASE(lasting_timers_change_no_result_and_do_not_pile_up) {
+  constexpr std::array delays{0s, 60s, 600s, 900s, 1'800s};
+  constexpr std::array expiries{60U, 600U, 900U, 3'000U, never_expires};
+  for (unsigned seed = 0; seed < 30; ++seed) {
+    std::mt19937 random{seed};
+    fleet old{{.shard = 0, .shards = 1, .max_version = last_release}};
+    fleet often;
+    fleet seldom; // It flushes at other times.
+    for (auto* shard : {&old, &often, &seldom})
+      shard->hold("watcher", "will");
+    bool is_connected = false;
+    for (int step = 0; step < 60; ++step) {
+      const auto choice = random() % delays.size();
+      const bool waits = random() % 2 == 0;
+      for (auto* shard : {&old, &often, &seldom})
+        if (waits)
+          shard->wait(delays.at(choice));
+        else if (is_connected)
+          shard->disconnect(expiries.at(choice));
+        else
+          shard->connect(delays.at(choice));
+      is_connected = waits == is_connected;
+      // Each Will takes a sequence.
+      BOOST_REQUIRE(often.state.last_sequence() == old.state.last_sequence());
+      BOOST_REQUIRE(often.state.session_count() == old.state.session_count());
+      often.snapshot();
+      const auto& timers = often.disk.rows(row_family::timer);
+      BOOST_REQUIRE(timers.size() <= 3 * often.state.session_count());
+      if (random() % 4 == 0) {
+        seldom.snapshot();
+        BOOST_REQUIRE((seldom.disk.rows(row_family::timer) == timers));
+      }
+    }
+    BOOST_TEST(old.state.last_sequence() > 0U);
+  }
+}
+
 BOOST_AUTO_TEST_CASE(a_timer_row_follows_a_shorter_expiry_and_ends_with_it) {
   fleet shard;
   shard.connect();
@@ -186,7 +252,7 @@ BOOST_AUTO_TEST_CASE(a_timer_row_follows_a_shorter_expiry_and_ends_with_it) {
                         shard.effects.grants.back().epoch,
                         nullptr,
                         0,
-                        release_command::will_fate::discard});
+                        release_command::will_fate::publish});
   shard.snapshot();
   BOOST_TEST(shard.disk.size(row_family::timer) == 0U);
 }

@@ -258,8 +258,8 @@ BOOST_AUTO_TEST_CASE(a_page_has_a_topic_once_for_messages_in_a_row) {
 
 BOOST_AUTO_TEST_CASE(sizes_in_a_page_add_up) {
   const auto value = encoded_page({"plant/7"});
-  // Behind segment table, root, three pointers and what leads the list.
-  constexpr std::size_t entry = 48;
+  // Behind segment table, root, four pointers and what leads the list.
+  constexpr std::size_t entry = 56;
   const auto found = [&](std::size_t at, int by) {
     auto changed = value;
     changed[entry + at] = static_cast<char>(changed[entry + at] + by);

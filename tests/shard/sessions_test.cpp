@@ -229,6 +229,7 @@ BOOST_AUTO_TEST_CASE(a_release_with_an_old_epoch_changes_nothing) {
     BOOST_TEST(shard(late) == lines{"released c"}, each);
   BOOST_TEST(shard.state.session_count() == 1U);
   BOOST_TEST(shard.state.offline_count() == 0U);
+  BOOST_TEST(shard.wait(100s).empty()); // the timer of the first release
   BOOST_TEST(!shard.state.next_due());
 }
 
@@ -347,8 +348,8 @@ BOOST_AUTO_TEST_CASE(only_the_expiry_of_the_last_disconnection_counts) {
   shard.wait(50s);
   shard(claim(2, false, 100));
   shard(keep(2, 100));
-  BOOST_TEST((shard.state.next_due() == shard.now + 100s));
   BOOST_TEST(shard.wait(60s).empty());
+  BOOST_TEST((shard.state.next_due() == shard.now + 40s));
   BOOST_TEST(shard.wait(40s) == lines{"ended c 0"}, each);
 }
 

@@ -96,6 +96,7 @@ BOOST_FIXTURE_TEST_CASE(deleted_rows_stop_slowing_a_scan, fixture) {
   two.families.emplace_back("other");
   state_store state{two};
   state.start(told.listener());
+  const auto first_flushes = state.work().flushes;
   state.write(shard, 1, {{1, key_of(shard), value}});
   std::vector<row> all;
   for (std::uint32_t n = 0; n <= deleted; ++n)
@@ -121,7 +122,8 @@ BOOST_FIXTURE_TEST_CASE(deleted_rows_stop_slowing_a_scan, fixture) {
   for (int i = 0; i < 1'000 && state.work().compactions == 0; ++i)
     std::this_thread::sleep_for(std::chrono::milliseconds{30});
   const auto work = state.work();
-  BOOST_TEST(work.flushes == 1U); // The other family has no deleted rows.
+  // The other family has no deleted rows.
+  BOOST_TEST(work.flushes == first_flushes + 1);
   BOOST_TEST(work.flushed_bytes > deleted);
   BOOST_TEST(work.compactions >= 1U);
   BOOST_TEST(work.stalls == 0U);
