@@ -70,7 +70,7 @@ def multiply(program: str | os.PathLike[str], size: int, data_dirs: Iterable[obj
 
     @param program  bench/fleet's multiply_fleet"""
     assert size % REAL_DEVICES == 0, f"{size} devices are no multiple of {REAL_DEVICES}"
-    prefix = os.path.commonprefix([device_name(0), device_name(REAL_DEVICES - 1)])
+    prefix = device_name(0)[:-len(str(REAL_DEVICES - 1))]
     ended = subprocess.run([program, prefix, str(size // REAL_DEVICES), *map(str, data_dirs)],
                            capture_output=True, text=True)
     assert ended.returncode == 0, f"{program} has ended with {ended.returncode}: {ended.stderr}"
