@@ -30,10 +30,6 @@ def lock_out(node, client_id="guesser", user=USER, source=""):
                       for i in range(25)]
 
 
-def total(nodes, name):
-    return sum(x.metric(name) for x in nodes)
-
-
 class KnownLogins(Access):
     def cluster(self, *settings, **more):
         return self.enterContext(Cluster(f"auth.users.file={self.users}", TOLERATE_SLOW_DISKS,
@@ -74,24 +70,20 @@ class KnownLogins(Access):
             self.assertEqual(code, code_of(begin(b, "atm-1", None, secret, source)), source)
 
     @long_tier
-    def test_a_new_login_costs_no_more_among_many_known_ones(self):
+    def test_the_other_nodes_get_only_the_marks_of_a_new_login(self):
         cluster = self.cluster(edges=1)
-        a = cluster.nodes[0]
+        leader = cluster.node(eventually(cluster.leaders)[0])  # Its own feed is not sent.
+        logins, mark_bytes = 2_000, 12
 
-        def cost_of_new_logins(first, count=500):
-            names = "troupe_storage_log_bytes_total", "troupe_cluster_feed_bytes_sent"
-            before = [total(cluster.storing, x) for x in names]
-            for start in range(first, first + count, 100):
-                clients = [begin(a, f"screen-{i}") for i in range(start, start + 100)]
-                self.assertEqual({0}, {code_of(x) for x in clients})
-            return [(total(cluster.storing, x) - y) / count for x, y in zip(names, before)]
+        def sent_to_each_node():
+            return leader.metric("troupe_cluster_feed_bytes_sent") / (len(cluster.nodes) - 1)
 
-        few = cost_of_new_logins(0)
-        cost_of_new_logins(1_000, 40_000)
-        many = cost_of_new_logins(50_000, 2_000)
-        print(f"bytes logged and fed for a login: {few} among few, {many} among many")
-        for early, late in zip(few, many):
-            self.assertLess(late, 1.2 * early)
+        before = sent_to_each_node()
+        for start in range(0, logins, 100):
+            clients = [begin(leader, f"screen-{i}") for i in range(start, start + 100)]
+            self.assertEqual({0}, {code_of(x) for x in clients})
+        eventually(lambda: sent_to_each_node() - before > 0.9 * mark_bytes * logins)
+        self.assertLess((sent_to_each_node() - before) / logins, 4 * mark_bytes)
 
     @long_tier
     def test_logins_from_before_the_upgrade_stay_known(self):
