@@ -21,6 +21,13 @@ struct fleet : durable_shard {
   explicit fleet(const shard_options& options = {.shard = 0, .shards = 1})
     : durable_shard(options) {}
 
+  lines operator()(const command& x) override {
+    auto results = durable_shard::operator()(x);
+    history.append_range(results);
+    return results;
+  }
+  lines history;
+
   void hold(const std::string& who, const std::string& filter,
             bool holds = true) {
     hold_command x{who, {}, holds, {}, 0};
@@ -207,8 +214,6 @@ BOOST_AUTO_TEST_CASE(lasting_timers_change_no_result_and_do_not_pile_up) {
     fleet old{{.shard = 0, .shards = 1, .max_version = last_release}};
     fleet often;
     fleet seldom; // It flushes at other times.
-    for (auto* shard : {&old, &often, &seldom})
-      shard->hold("watcher", "will");
     bool is_connected = false;
     for (int step = 0; step < 60; ++step) {
       const auto choice = random() % delays.size();
@@ -221,8 +226,7 @@ BOOST_AUTO_TEST_CASE(lasting_timers_change_no_result_and_do_not_pile_up) {
         else
           shard->connect(delays.at(choice));
       is_connected = waits == is_connected;
-      // Each Will takes a sequence.
-      BOOST_REQUIRE(often.state.last_sequence() == old.state.last_sequence());
+      BOOST_REQUIRE(often.history == old.history);
       BOOST_REQUIRE(often.state.session_count() == old.state.session_count());
       often.snapshot();
       const auto& timers = often.disk.rows(row_family::timer);
@@ -232,7 +236,8 @@ BOOST_AUTO_TEST_CASE(lasting_timers_change_no_result_and_do_not_pile_up) {
         BOOST_REQUIRE((seldom.disk.rows(row_family::timer) == timers));
       }
     }
-    BOOST_TEST(old.state.last_sequence() > 0U);
+    BOOST_TEST(std::ranges::any_of(
+      old.history, [](const auto& line) { return line.contains("gone"); }));
   }
 }
 
