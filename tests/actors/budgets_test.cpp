@@ -85,7 +85,8 @@ BOOST_AUTO_TEST_CASE(a_claim_behind_answered_ones_is_not_taken_for_lost) {
   for (std::uint32_t i = 0; i < 1'000; ++i)
     queue.enter(0, {i, 1});
   for (std::uint32_t second = 1; second <= 200; ++second) { // 0 is lost.
-    queue.leave({second, 1});
+    queue.leave({2 * second - 1, 1});
+    queue.leave({2 * second, 1});
     queue.tick();
     BOOST_TEST_REQUIRE(queue.progress_before({999, 1}).has_value());
   }
