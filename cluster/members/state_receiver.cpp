@@ -57,6 +57,10 @@ std::string encode_missed_cut() {
 void state_receiver::take(node_id from, state_part x) {
   if (x.compressed_rows.empty() && decompressing_ == 0)
     return take_rows(from, x);
+  // The thread may be busy with the disk, and `tick` then has to tell the
+  // sender.
+  if (x.number == 0 && !(now_ && now_->installs) && !begin(from, x))
+    return;
   ++decompressing_;
   at_.disk.run_later([this, from, part = std::move(x), on = &at_.on,
                       alive = std::weak_ptr{alive_}]() mutable {
@@ -128,6 +132,7 @@ bool state_receiver::begin(node_id from, const state_part& x) {
   now_ = arrival{};
   now_->number = ++arrivals_;
   now_->from = from;
+  now_->heard = at_.on.now();
   now_->transfer = x.transfer;
   now_->start = shard::decode_log_start(
     {reinterpret_cast<const std::uint8_t*>(x.start.data()), x.start.size()});
@@ -263,7 +268,7 @@ void state_receiver::tick() {
     return;
   const auto now = at_.on.now();
   const auto waited = now - now_->heard;
-  if (!now_->installs && !now_->writes) {
+  if (!now_->installs && !now_->writes && decompressing_ == 0) {
     if (waited > at_.patience)
       end();
   } else if (waited > at_.patience / 10 && waited < disk_wait_max
