@@ -1,6 +1,5 @@
 #include "actors/claims/claim_budget.hpp"
 
-#include "actors/shards/commit_times.hpp"
 #include "shard/shares.hpp"
 
 #include <algorithm>
@@ -11,7 +10,8 @@ namespace troupe::actors {
 namespace {
 
 constexpr std::size_t open_claims = 128;
-/// Each such time by which a commit's base is slow adds `open_claims`.
+constexpr std::chrono::milliseconds quick_commit_base{1};
+/// Each such time in a commit's base beyond a quick one adds `open_claims`.
 constexpr std::chrono::milliseconds base_per_open_claims{2};
 constexpr std::size_t open_claims_factor_max = 16;
 constexpr std::size_t claim_share_min = 16;
@@ -20,6 +20,8 @@ constexpr std::size_t idle_claim_share = 32;
 /// So many claims in one entry make a node busy for a while.
 constexpr std::size_t busy_from_claims = claim_share_min / 2;
 constexpr std::chrono::seconds busy_claims_duration{1};
+/// A base has forgotten the commits of a storm after this time.
+constexpr std::chrono::seconds base_recovery{30};
 
 } // namespace
 
@@ -32,7 +34,7 @@ void claim_budget::note_claim(std::uint32_t node, shard::log_index index,
     return;
   busy_nodes_ += std::exchange(its.is_busy, true) ? 0 : 1;
   its.busy_at = now;
-  quiet_at_ = now + 3 * commit_times::period;
+  quiet_at_ = now + base_recovery;
 }
 
 void claim_budget::review(std::size_t shards, std::chrono::nanoseconds base,
@@ -45,7 +47,7 @@ void claim_budget::review(std::size_t shards, std::chrono::nanoseconds base,
   // Otherwise larger entries would raise the base, and that the budget again.
   base_ = now >= quiet_at_ ? base : std::min(base_, base);
   const auto claims = shard::link_share(open_claims, shards);
-  const auto slow_by = std::max(base_ - commit_times::slow_base, {});
+  const auto slow_by = std::max(base_ - quick_commit_base, {});
   total_ =
     std::min<std::size_t>(claims + claims * slow_by / base_per_open_claims,
                           open_claims_factor_max * claims);
