@@ -12,7 +12,7 @@ from bench_cluster_rows import cluster_rows
 from bench_devices_rows import devices_rows
 from bench_doors_rows import door_rows
 from bench_durable_rows import durable_rows
-from bench_fleet import STEP_FIGURES, fleet_rows
+from bench_fleet import RETURN_FIGURES, SECONDS, STEP_FIGURES, fleet_rows
 from bench_http_rows import http_rows
 from bench_other import OTHER, rows_beside_other
 from bench_rows import Row, rows
@@ -85,6 +85,11 @@ def paced_lines(row: str, load: str) -> tuple[Line, ...]:
 def fleet_step_lines(step: int) -> list[Line]:
     return [Line("fleet", figure, FLEET_STEPS[step], measure) for figure, (key, measure)
             in enumerate(STEP_FIGURES.items(), 13 + step * len(STEP_FIGURES)) if key != "p99_ms"]
+
+
+def fleet_return_lines() -> list[Line]:
+    return [Line("fleet", figure, "Devices return", measure) for figure, measure
+            in enumerate(RETURN_FIGURES.values(), 13 + 2 * len(STEP_FIGURES))]
 
 
 SECTIONS: dict[str | None, Section] = {
@@ -196,9 +201,10 @@ rest of the sync that is under way, and then for its own.""",
         "Fleet",
         "`./dev bench fleet` runs three storing nodes and eleven edge nodes. Each device has a\n"
         "registry entry, a retained status, and a session with three subscriptions and a Will. A\n"
-        "tenth of them resume their sessions on the edges without TLS, and send each other 256\n"
-        "bytes at QoS 1, at two rates in turn. The messages begin once the nodes have logged\n"
-        "the connects. Memory is read after the lower rate.",
+        "tenth of them return to the edges from new addresses without TLS, while a till pays\n"
+        "every 10 ms. Once the compactions have ended, they send each other 256 bytes at QoS 1,\n"
+        "at two rates in turn. Meanwhile, 1,000 commands wait for offline devices. Disk is read\n"
+        "before the return, and memory after the lower rate.",
         "", fleet_rows, (
             Line("fleet", 0, "Cluster", "stored sessions"),
             Line("fleet", 1, "Cluster", "connections"),
@@ -210,8 +216,8 @@ rest of the sync that is under way, and then for its own.""",
             Line("fleet", 9, "Storing node", "log bytes per message"),
             Line("fleet", 10, "Edge node", "memory, MB"),
             Line("fleet", 12, "Edge node", MEMORY),
-            *fleet_step_lines(0), *fleet_step_lines(1)),
-        rounds=1, seconds=20),
+            *fleet_return_lines(), *fleet_step_lines(0), *fleet_step_lines(1)),
+        rounds=1, seconds=SECONDS),
     "http": Section(
         "HTTP",
         "`./dev bench http` uses persistent connections.",
