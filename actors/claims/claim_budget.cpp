@@ -45,7 +45,7 @@ void claim_budget::review(std::size_t shards, std::chrono::nanoseconds base,
   });
   busy_nodes_ = nodes_.size();
   // Otherwise larger entries would raise the base, and that the budget again.
-  base_ = now >= quiet_at_ ? base : std::min(base_, base);
+  base_ = now >= quiet_at_ || base_.count() == 0 ? base : std::min(base_, base);
   const auto claims = shard::link_share(open_claims, shards);
   const auto slow_by = std::max(base_ - quick_commit_base, {});
   total_ =

@@ -33,7 +33,7 @@ struct budget_of_leader {
   actors::claim_budget budget;
   shard::time_point now{1h};
   shard::log_index index = 0;
-  std::chrono::milliseconds base{0};
+  std::chrono::milliseconds base{1};
 };
 
 shard::claim_command gated_claim(const char* id, shard::time_point arrival,
@@ -86,6 +86,17 @@ BOOST_FIXTURE_TEST_CASE(a_slow_disk_raises_the_budget_and_a_storm_does_not,
   BOOST_TEST(budget.share_of(1) == whole);
   pass(1min);
   storm({1});
+  BOOST_TEST(budget.share_of(1) > whole);
+}
+
+BOOST_FIXTURE_TEST_CASE(a_storm_in_the_replayed_log_does_not_hide_a_slow_disk,
+                        budget_of_leader) {
+  storm({1});
+  const auto whole = budget.share_of(1);
+  budget = {};
+  storm({1});
+  base = 10ms;
+  pass(100ms);
   BOOST_TEST(budget.share_of(1) > whole);
 }
 
