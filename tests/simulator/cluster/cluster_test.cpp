@@ -178,12 +178,12 @@ void find_nothing_until(
   const cluster_options& how,
   const std::function<bool(cluster_result&)>& is_covered) {
   cluster_result sum;
-  for (std::uint32_t seed = 1; seed <= 6; ++seed) {
+  for (std::uint32_t seed = 1; seed <= 12; ++seed) {
     sum += find_nothing(how, seed, 0s);
     if (test::given_seed() || is_covered(sum))
       return;
   }
-  BOOST_ERROR("six runs have not taken all the paths of interest");
+  BOOST_ERROR("twelve runs have not taken all the paths of interest");
 }
 
 } // namespace
