@@ -82,7 +82,11 @@ class KnownLogins(Access):
         for start in range(0, logins, 100):
             clients = [begin(leader, f"screen-{i}") for i in range(start, start + 100)]
             self.assertEqual({0}, {code_of(x) for x in clients})
-        eventually(lambda: sent_to_each_node() - before > 0.9 * mark_bytes * logins)
+        # The marks have arrived when a lockout on the edge node spares a sample of the logins.
+        edge, = cluster.edges
+        lock_out(edge)
+        for i in range(0, logins, 100):
+            eventually(lambda: code_of(begin(edge, f"screen-{i}")) == 0)
         self.assertLess((sent_to_each_node() - before) / logins, 4 * mark_bytes)
 
     @long_tier
