@@ -53,8 +53,12 @@ class Bulk(unittest.TestCase):
             self.api.post("/jobs/fw/cancel")
             counts_become("canceled")
 
-        for work in (queue, cancel):  # Each adds three rows or more for a device.
-            self.assertGreaterEqual(self.growth("troupe_storage_state_writes_total", work), 2)
+        writes = "troupe_storage_state_writes_total"
+        self.assertGreaterEqual(self.growth(writes, queue), 2, "a device has three rows or more")
+        self.assertLessEqual(self.growth(writes, cancel), 1, "offline devices keep their rows")
+        before = self.broker.metric(writes)
+        self.api.delete("/jobs/fw")
+        eventually(lambda: self.broker.metric(writes) >= before + 2, "the deleted rows pile up")
 
     def test_devices_with_long_timelines_are_deleted_in_more_entries(self) -> None:
         entries = {}

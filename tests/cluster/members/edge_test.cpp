@@ -4,6 +4,7 @@
 #include "cluster/members/leader_message.hpp"
 #include "cluster/members/shard_member.hpp"
 #include "tests/cluster/members/equal_rows.hpp"
+#include "tests/cluster/members/killed_copy.hpp"
 
 #include <algorithm>
 
@@ -299,7 +300,7 @@ BOOST_AUTO_TEST_CASE(a_start_finishes_an_interrupted_deletion) {
   BOOST_TEST_REQUIRE(stored_items(all, node, 1) > 1U); // the mark, and rows
   const temporary_directory crashed;
   constexpr auto whole = std::filesystem::copy_options::recursive;
-  std::filesystem::copy(directory, crashed.path(), whole);
+  troupe::test::copy_as_killed(directory, crashed.path());
   all.kill(node);
   all.wipe(node, false);
   std::filesystem::copy(crashed.path(), directory, whole);

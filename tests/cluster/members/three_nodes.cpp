@@ -9,6 +9,7 @@
 #include "shard/log/raft_records.hpp"
 #include "shard/state/row_codec.hpp"
 #include "storage/keys.hpp"
+#include "tests/cluster/members/killed_copy.hpp"
 #include "tests/cluster/members/three_nodes_member.hpp"
 
 #include <algorithm>
@@ -96,9 +97,8 @@ void three_nodes::found_with_first_node() {
 void three_nodes::grow(const std::filesystem::path& data) {
   using std::filesystem::copy_options;
   auto& first = *members_.front();
-  temporary_directory left; // as a process that is killed leaves it
-  std::filesystem::copy(first.directory.path(), left.path(),
-                        copy_options::recursive);
+  temporary_directory left;
+  copy_as_killed(first.directory.path(), left.path());
   first.end();
   wipe(1);
   std::filesystem::copy(data.empty() ? left.path() : data,
@@ -478,9 +478,8 @@ three_nodes::recover(std::uint32_t node,
                      std::chrono::milliseconds will_hold, bool promotes_site) {
   using std::filesystem::copy_options;
   auto& survivor = *members_.at(node - 1);
-  temporary_directory left; // as a process that is killed leaves it
-  std::filesystem::copy(survivor.directory.path(), left.path(),
-                        copy_options::recursive);
+  temporary_directory left;
+  copy_as_killed(survivor.directory.path(), left.path());
   for (auto& x : members_)
     x->killed = true;
   for (auto& x : members_)
