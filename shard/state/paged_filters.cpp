@@ -103,9 +103,9 @@ void paged_filters::read(row_source::cursor& pages, clean_finds& into) {
     last_row first;
     in_.decode(row_family::backlog, pages.key(), pages.value(), first);
     const auto hint = what_.hints.find(id);
-    all_[id].name = hint != what_.hints.end() ? hint->second.name
-                                              : std::move(first.page.filter);
-    all_[id].needs_hint = hint != what_.hints.end();
+    auto& filter = all_[id];
+    filter.needs_hint = hint != what_.hints.end();
+    filter.name = filter.needs_hint ? hint->second.name : first.page.filter;
     pages.seek(storage::end_of_prefix(storage::key_of(in_.shard(), id)));
   }
   if (all_.empty())
