@@ -664,13 +664,16 @@ class Exports(Installation):
         damaged = {"clientid": "atm-2", "password": "\ufffd" * 4 + "0" * 64}
         data = self.write("a.json", export(version="4.0.13", auth_username=[ann],
                                            auth_clientid=[atm, damaged]))
-        for plugins, codes in ((("auth_clientid", "auth_username"), [0, BAD_LOGIN, BAD_LOGIN]),
-                               (("auth_username", "auth_clientid"), [BAD_LOGIN, 0, 0])):
+        # The password of a client ID does not give the name of a built-in user.
+        for plugins, codes in (
+                (("auth_clientid", "auth_username"), [NOT_AUTHORIZED, BAD_LOGIN, BAD_LOGIN]),
+                (("auth_username", "auth_clientid"), [BAD_LOGIN, 0, 0])):
             said = self.imported(self.install(**dict.fromkeys(plugins, "")), data)
             self.assertIn("1 of the users", said)
             with self.serving() as broker:
                 self.assertEqual(codes, [login(broker.port, "ann", *x) for x in (
                     ("own", "atm-1"), ("right", "atm-1"), ("right", "atm-2"))])
+                self.assertEqual(0, login(broker.port, "other", "own", "atm-1"))
 
     def test_release_4_2_has_unsalted_hashes_and_its_oldest_acl_rule_decides(self) -> None:
         digest = hashlib.sha256(b"right").hexdigest()
