@@ -146,6 +146,7 @@ BOOST_FIXTURE_TEST_CASE(batches_find_what_single_reads_find, fixture) {
     state.start(told.listener());
   }
   std::vector<std::string> prefixes;
+  prefixes.reserve(200);
   for (std::uint32_t group = 0; group < 200; ++group)
     prefixes.push_back(prefix_of(group));
   std::sort(prefixes.begin(), prefixes.end());
