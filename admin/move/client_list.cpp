@@ -77,7 +77,7 @@ std::string_view defect_of(const base::csv_cell& cell, std::string_view text) {
       || (!cell.quoted && base::is_database_null(text)))
     return "is what a spreadsheet or a database has left of a value; save the "
            "column as text";
-  const auto is_control = [](char c) { return c >= 0 && c < ' '; };
+  const auto is_control = [](unsigned char c) { return c < ' '; };
   return std::ranges::any_of(text, is_control) ? "has a control character" : "";
 }
 
