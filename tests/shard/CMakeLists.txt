@@ -14,4 +14,4 @@ troupe_suites(shard device_codec_test.cpp devices_test.cpp tenant_shares_test.cp
   group_queue_test.cpp member_room_test.cpp receipts_test.cpp streams_test.cpp audit_chains_test.cpp
   client_presence_test.cpp clock_history_test.cpp split_test.cpp)
 # These take minutes under the sanitizers.
-set_tests_properties(shard_log_codec shard_random PROPERTIES TIMEOUT 900)
+set_tests_properties(shard_log_codec shard_random PROPERTIES TIMEOUT 2400)
