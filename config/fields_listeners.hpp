@@ -265,7 +265,8 @@ inline const auto fields<ssl_options> = field_list{
         "certificate that they present must be valid."},
   field{
     &ssl_options::fail_if_no_peer_cert, "fail_if_no_peer_cert", reload::hot,
-    "Whether clients without a certificate are refused. Requires verify_peer."},
+    "Whether clients without a certificate are refused. Requires verify_peer, "
+    "or a load balancer that names certificates in PROXY headers."},
   field{&ssl_options::depth,
         "depth",
         {0, 100, "issuers"},
@@ -323,7 +324,8 @@ inline const auto fields<ssl_options> = field_list{
   field{&ssl_options::peer_cert_as_username, "peer_cert_as_username",
         reload::hot,
         "Which part of a client's certificate is its user name: the common "
-        "name, the whole subject, or the SHA-256 of the certificate."},
+        "name, the whole subject, or the SHA-256 of the certificate. A PROXY "
+        "header has only the common name."},
   field{&ssl_options::peer_cert_as_clientid, "peer_cert_as_clientid",
         reload::hot,
         "Which part of a client's certificate is its client identifier. The "

@@ -12,6 +12,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <utility>
 
 namespace troupe::config {
 namespace {
@@ -50,6 +51,9 @@ private:
                      std::initializer_list<std::string_view> prefixes,
                      const char* consequence);
   void tls(const std::string& section, const ssl_options& of);
+  /// @param forwarded  whether the listener expects PROXY headers.
+  void client_certificates(const std::string& section, const ssl_options& of,
+                           bool forwarded);
   void websocket(const std::string& section, const config::websocket& of);
 
   [[nodiscard]] bool is_wrong(const std::string& key) const {
@@ -309,21 +313,6 @@ void checker::tls(const std::string& section, const ssl_options& of) {
   if (of.verify == verify_mode::verify_peer && of.cacertfile.empty())
     wrong(".cacertfile", "is missing: with verify_peer, name the file with the "
                          "CAs that sign clients' certificates");
-  if (of.fail_if_no_peer_cert && of.verify != verify_mode::verify_peer)
-    wrong(".fail_if_no_peer_cert",
-          "needs verify = \"verify_peer\", because otherwise no client is "
-          "asked for a certificate");
-  if ((of.peer_cert_as_username != certificate_part::disabled
-       || of.peer_cert_as_clientid != certificate_part::disabled)
-      && of.verify != verify_mode::verify_peer)
-    wrong(".verify", "has to be verify_peer for peer_cert_as_username and "
-                     "peer_cert_as_clientid");
-  if (of.peer_cert_as_clientid != certificate_part::disabled
-      && !of.fail_if_no_peer_cert)
-    warnings_.push_back(about(
-      section + ".peer_cert_as_clientid",
-      "applies only to clients with a certificate, and other clients can use "
-      "the same client identifiers: set fail_if_no_peer_cert = true"));
   if (!of.crl_urls.texts.empty() && of.verify != verify_mode::verify_peer)
     wrong(".crl.urls",
           "needs verify = \"verify_peer\", because otherwise no client is "
@@ -348,6 +337,37 @@ void checker::tls(const std::string& section, const ssl_options& of) {
   if (!of.ocsp_responder_url.empty()
       && !of.ocsp_responder_url.starts_with("http://"))
     wrong(".ocsp.responder_url", "does not begin with http://");
+}
+
+void checker::client_certificates(const std::string& section,
+                                  const ssl_options& of, bool forwarded) {
+  const bool verifies = of.verify == verify_mode::verify_peer;
+  const auto needs_certificate = [&](const char* name) {
+    if (!verifies && !forwarded)
+      problems_.push_back(about(
+        section + name,
+        "needs clients' certificates: set verify = \"verify_peer\" for TLS, or "
+        "a listener's proxy_protocol = true if a load balancer ends TLS"));
+  };
+  if (of.fail_if_no_peer_cert)
+    needs_certificate(".fail_if_no_peer_cert");
+  for (const auto& [name, part] :
+       {std::pair{".peer_cert_as_username", of.peer_cert_as_username},
+        std::pair{".peer_cert_as_clientid", of.peer_cert_as_clientid}}) {
+    if (part == certificate_part::disabled)
+      continue;
+    needs_certificate(name);
+    if (forwarded && !verifies && part != certificate_part::cn)
+      problems_.push_back(about(section + name,
+                                "has to be cn, because a PROXY header has only "
+                                "the common name of a certificate"));
+  }
+  if (of.peer_cert_as_clientid != certificate_part::disabled
+      && !of.fail_if_no_peer_cert)
+    warnings_.push_back(about(
+      section + ".peer_cert_as_clientid",
+      "applies only to clients with a certificate, and other clients can use "
+      "the same client identifiers: set fail_if_no_peer_cert = true"));
 }
 
 void checker::listeners() {
@@ -389,6 +409,8 @@ void checker::listeners() {
                        : ", unless each value ends with a slash")));
       if constexpr (kind == listener_kind::ssl || kind == listener_kind::wss)
         tls(section + ".ssl_options", x.ssl);
+      client_certificates(section + ".ssl_options", x.ssl,
+                          x.common.proxy_protocol);
       if constexpr (kind == listener_kind::ws || kind == listener_kind::wss)
         websocket(section + ".websocket", x.ws);
       if constexpr (kind == listener_kind::local)
@@ -403,8 +425,10 @@ void checker::listeners() {
 void checker::https() {
   origins("http.allowed_origins", s_.http.allowed_origins);
   if ((s_.https.enable && !is_wrong("https.enable"))
-      || (s_.device_files.enable && s_.device_files.tls))
+      || (s_.device_files.enable && s_.device_files.tls)) {
     tls("https.ssl_options", s_.https_tls);
+    client_certificates("https.ssl_options", s_.https_tls, false);
+  }
 }
 
 void checker::file_listener() {

@@ -260,9 +260,11 @@ setting make_setting(const any_field& f, std::string_view section,
 /// @tparam S  the section's struct.
 /// @param get  finds it in settings, mutable or const; has no state.
 /// @param without  beginnings of names that mean nothing in this section.
+/// @param only     if it is not empty, the beginnings of all names that do.
 template <class S, class Get>
 void add(schema_data& into, std::string_view section, Get,
-         std::initializer_list<std::string_view> without = {}) {
+         std::initializer_list<std::string_view> without = {},
+         std::initializer_list<std::string_view> only = {}) {
   static_assert(boost::pfr::tuple_size_v<S> == fields<S>.size,
                 "each member of a section has a field");
   into.sections.push_back({std::string{section}, about<S>});
@@ -274,11 +276,13 @@ void add(schema_data& into, std::string_view section, Get,
       return reinterpret_cast<const std::byte*>(&Get{}(s, instance));
     }};
   const S defaults{};
-  for (const auto& f : fields<S>.fields)
-    if (std::none_of(without.begin(), without.end(),
-                     [&](auto x) { return f.name.starts_with(x); }))
+  for (const auto& f : fields<S>.fields) {
+    const auto begins = [&](auto x) { return f.name.starts_with(x); };
+    if (std::none_of(without.begin(), without.end(), begins)
+        && (only.size() == 0 || std::any_of(only.begin(), only.end(), begins)))
       into.settings.push_back(make_setting(
         f, section, find, reinterpret_cast<const std::byte*>(&defaults)));
+  }
 }
 
 /// One listener of a kind; made if need be where it can be.
@@ -308,17 +312,21 @@ template <listener_kind K>
 void add_kind(schema_data& all) {
   using name = std::string_view;
   const auto section = listener_section(K, "*");
-  add<listener<K>>(
-    all, section,
-    [](auto& s, name n) -> auto& { return named(of_kind<K>(s), n).common; });
+  add<listener<K>>(all, section, [](auto& s, name n) -> auto& {
+    return named(of_kind<K>(s), n).common;
+  });
+  const auto tls = [](auto& s, name n) -> auto& {
+    return named(of_kind<K>(s), n).ssl;
+  };
   if constexpr (K == listener_kind::ssl || K == listener_kind::wss)
-    add<ssl_options>(
-      all, section + ".ssl_options",
-      [](auto& s, name n) -> auto& { return named(of_kind<K>(s), n).ssl; });
+    add<ssl_options>(all, section + ".ssl_options", tls);
+  else // A load balancer ends TLS, and names the certificate in its header.
+    add<ssl_options>(all, section + ".ssl_options", tls, {},
+                     {"peer_cert_as_", "fail_if_no_peer_cert"});
   if constexpr (K == listener_kind::ws || K == listener_kind::wss)
-    add<websocket>(
-      all, section + ".websocket",
-      [](auto& s, name n) -> auto& { return named(of_kind<K>(s), n).ws; });
+    add<websocket>(all, section + ".websocket", [](auto& s, name n) -> auto& {
+      return named(of_kind<K>(s), n).ws;
+    });
   if constexpr (K == listener_kind::local)
     add<unix_options>(
       all, section + ".unix_options",
@@ -336,93 +344,76 @@ void add_listeners(schema_data& all) {
 schema_data make_schema() {
   using name = std::string_view;
   schema_data all;
-  add<settings::top_level>(
-    all, "", [](auto& s, name) -> auto& { return s.root_keys; });
-  add<mqtt>(
-    all, "mqtt", [](auto& s, name) -> auto& { return s.mqtt; });
-  add<retainer>(
-    all, "retainer", [](auto& s, name) -> auto& { return s.retainer; });
-  add<delayed>(
-    all, "delayed", [](auto& s, name) -> auto& { return s.delayed; });
-  add<auto_subscribe>(
-    all, "auto_subscribe",
-    [](auto& s, name) -> auto& { return s.auto_subscribe; });
-  add<rewrite>(
-    all, "rewrite", [](auto& s, name) -> auto& { return s.rewrite; });
-  add<sys_topics>(
-    all, "sys_topics", [](auto& s, name) -> auto& { return s.sys_topics; });
+  add<settings::top_level>(all, "",
+                           [](auto& s, name) -> auto& { return s.root_keys; });
+  add<mqtt>(all, "mqtt", [](auto& s, name) -> auto& { return s.mqtt; });
+  add<retainer>(all, "retainer",
+                [](auto& s, name) -> auto& { return s.retainer; });
+  add<delayed>(all, "delayed",
+               [](auto& s, name) -> auto& { return s.delayed; });
+  add<auto_subscribe>(all, "auto_subscribe",
+                      [](auto& s, name) -> auto& { return s.auto_subscribe; });
+  add<rewrite>(all, "rewrite",
+               [](auto& s, name) -> auto& { return s.rewrite; });
+  add<sys_topics>(all, "sys_topics",
+                  [](auto& s, name) -> auto& { return s.sys_topics; });
   add_listeners(all);
-  add<node>(
-    all, "node", [](auto& s, name) -> auto& { return s.node; });
-  add<actors>(
-    all, "actors", [](auto& s, name) -> auto& { return s.actors; });
-  add<shards>(
-    all, "shards", [](auto& s, name) -> auto& { return s.shards; });
-  add<cluster>(
-    all, "cluster", [](auto& s, name) -> auto& { return s.cluster; });
-  add<durable>(
-    all, "durable", [](auto& s, name) -> auto& { return s.durable; });
-  add<durability>(
-    all, "durability", [](auto& s, name) -> auto& { return s.durability; });
-  add<storage>(
-    all, "storage", [](auto& s, name) -> auto& { return s.storage; });
-  add<backup>(
-    all, "backup", [](auto& s, name) -> auto& { return s.backup; });
-  add<backup_s3>(
-    all, "backup.s3", [](auto& s, name) -> auto& { return s.backup_s3; });
-  add<move_link>(
-    all, "move", [](auto& s, name) -> auto& { return s.move; });
-  add<auth>(
-    all, "auth", [](auto& s, name) -> auto& { return s.auth; });
-  add<auth_users>(
-    all, "auth.users", [](auto& s, name) -> auto& { return s.auth_users; });
-  add<auth_certificate>(
-    all, "auth.certificate",
-    [](auto& s, name) -> auto& { return s.auth_certificate; });
-  add<auth_guard>(
-    all, "auth.guard", [](auto& s, name) -> auto& { return s.auth_guard; });
-  add<auth_acl>(
-    all, "auth.acl", [](auto& s, name) -> auto& { return s.auth_acl; });
-  add<auth_cache>(
-    all, "auth.cache", [](auto& s, name) -> auto& { return s.auth_cache; });
-  add<authorization>(
-    all, "authorization",
-    [](auto& s, name) -> auto& { return s.authorization; });
-  add<flapping_detect>(
-    all, "flapping_detect",
-    [](auto& s, name) -> auto& { return s.flapping_detect; });
-  add<overload>(
-    all, "overload", [](auto& s, name) -> auto& { return s.overload; });
-  add<slow_subs>(
-    all, "slow_subs", [](auto& s, name) -> auto& { return s.slow_subs; });
-  add<alarms>(
-    all, "alarms", [](auto& s, name) -> auto& { return s.alarms; });
-  add<http>(
-    all, "http", [](auto& s, name) -> auto& { return s.http; });
-  add<https>(
-    all, "https", [](auto& s, name) -> auto& { return s.https; });
+  add<node>(all, "node", [](auto& s, name) -> auto& { return s.node; });
+  add<actors>(all, "actors", [](auto& s, name) -> auto& { return s.actors; });
+  add<shards>(all, "shards", [](auto& s, name) -> auto& { return s.shards; });
+  add<cluster>(all, "cluster",
+               [](auto& s, name) -> auto& { return s.cluster; });
+  add<durable>(all, "durable",
+               [](auto& s, name) -> auto& { return s.durable; });
+  add<durability>(all, "durability",
+                  [](auto& s, name) -> auto& { return s.durability; });
+  add<storage>(all, "storage",
+               [](auto& s, name) -> auto& { return s.storage; });
+  add<backup>(all, "backup", [](auto& s, name) -> auto& { return s.backup; });
+  add<backup_s3>(all, "backup.s3",
+                 [](auto& s, name) -> auto& { return s.backup_s3; });
+  add<move_link>(all, "move", [](auto& s, name) -> auto& { return s.move; });
+  add<auth>(all, "auth", [](auto& s, name) -> auto& { return s.auth; });
+  add<auth_users>(all, "auth.users",
+                  [](auto& s, name) -> auto& { return s.auth_users; });
+  add<auth_certificate>(all, "auth.certificate", [](auto& s, name) -> auto& {
+    return s.auth_certificate;
+  });
+  add<auth_guard>(all, "auth.guard",
+                  [](auto& s, name) -> auto& { return s.auth_guard; });
+  add<auth_acl>(all, "auth.acl",
+                [](auto& s, name) -> auto& { return s.auth_acl; });
+  add<auth_cache>(all, "auth.cache",
+                  [](auto& s, name) -> auto& { return s.auth_cache; });
+  add<authorization>(all, "authorization",
+                     [](auto& s, name) -> auto& { return s.authorization; });
+  add<flapping_detect>(all, "flapping_detect", [](auto& s, name) -> auto& {
+    return s.flapping_detect;
+  });
+  add<overload>(all, "overload",
+                [](auto& s, name) -> auto& { return s.overload; });
+  add<slow_subs>(all, "slow_subs",
+                 [](auto& s, name) -> auto& { return s.slow_subs; });
+  add<alarms>(all, "alarms", [](auto& s, name) -> auto& { return s.alarms; });
+  add<http>(all, "http", [](auto& s, name) -> auto& { return s.http; });
+  add<https>(all, "https", [](auto& s, name) -> auto& { return s.https; });
   add<ssl_options>(all, "https.ssl_options",
                    [](auto& s, name) -> auto& { return s.https_tls; },
                    {"peer_cert_as_", "handshake_timeout"});
-  add<devices>(
-    all, "devices", [](auto& s, name) -> auto& { return s.devices; });
-  add<device_files>(
-    all, "devices.files",
-    [](auto& s, name) -> auto& { return s.device_files; });
-  add<device_renewal>(
-    all, "devices.renewal",
-    [](auto& s, name) -> auto& { return s.device_renewal; });
-  add<api_key>(
-    all, "api_key", [](auto& s, name) -> auto& { return s.api_key; });
-  add<log>(
-    all, "log", [](auto& s, name) -> auto& { return s.log; });
-  add<ctl>(
-    all, "ctl", [](auto& s, name) -> auto& { return s.ctl; });
-  add<dashboard>(
-    all, "dashboard", [](auto& s, name) -> auto& { return s.dashboard; });
-  add<dashboard_ldap>(
-    all, "dashboard.sso.ldap",
-    [](auto& s, name) -> auto& { return s.dashboard_ldap; });
+  add<devices>(all, "devices",
+               [](auto& s, name) -> auto& { return s.devices; });
+  add<device_files>(all, "devices.files",
+                    [](auto& s, name) -> auto& { return s.device_files; });
+  add<device_renewal>(all, "devices.renewal",
+                      [](auto& s, name) -> auto& { return s.device_renewal; });
+  add<api_key>(all, "api_key",
+               [](auto& s, name) -> auto& { return s.api_key; });
+  add<log>(all, "log", [](auto& s, name) -> auto& { return s.log; });
+  add<ctl>(all, "ctl", [](auto& s, name) -> auto& { return s.ctl; });
+  add<dashboard>(all, "dashboard",
+                 [](auto& s, name) -> auto& { return s.dashboard; });
+  add<dashboard_ldap>(all, "dashboard.sso.ldap",
+                      [](auto& s, name) -> auto& { return s.dashboard_ldap; });
   set_locks(all.settings);
   return all;
 }

@@ -85,6 +85,8 @@ struct listener_options {
   std::shared_ptr<const net::websocket_settings> websocket; ///< of `ws`, `wss`
   certificate_part username_from = certificate_part::none;
   certificate_part clientid_from = certificate_part::none;
+  /// Whether the PROXY header must name a certificate that is verified.
+  bool needs_forwarded_certificate = false;
   std::array<bool, 3> versions{true, true, true}; ///< 3.1, 3.1.1, 5.0
   rate_limit messages_rate; ///< of PUBLISH packets of one client
   rate_limit bytes_rate;    ///< of what one client sends

@@ -1,6 +1,7 @@
 #include "cli/import/emqx4_listeners.hpp"
 
 #include "cli/import/emqx_clients.hpp"
+#include "cli/import/emqx_listeners.hpp"
 #include "cli/import/emqx_rules.hpp"
 #include "cli/import/emqx_values.hpp"
 #include "config/load.hpp"
@@ -164,10 +165,9 @@ public:
         into_.set_text(key + "ssl_options." + name, value->text,
                        place_of(*value));
       else if (is_in_use(listener.find("proxy_protocol")))
-        into_.close(listener.section, place_of(*value),
-                    name
-                      + " cannot take the name from a PROXY header here; use "
-                        "the section auth.certificate");
+        into_.set_text(key + "ssl_options." + name,
+                       forwarded_certificate_part(value->text),
+                       place_of(*value));
     }
   }
 
@@ -355,7 +355,7 @@ std::vector<emqx_listener> import_emqx4_listeners(import_draft& into,
     std::find_if(listeners.begin(), listeners.end(),
                  [](const auto& x) { return x.id.ends_with(":default"); });
   importer.carry_global_settings(main != listeners.end() ? main->zone
-                                 : listeners.empty()     ? "external"
+                                 : listeners.empty() ? "external"
                                                      : listeners.front().zone);
   for (const auto& listener : listeners) {
     importer.limit_exclusive_subscriptions(listener);

@@ -327,9 +327,8 @@ private:
       if (verifies)
         set("ssl_options." + name, config::quoted(value->text), *value);
       else if (is_in_use(listener_.find("proxy_protocol")))
-        close(*value, "mqtt." + name
-                        + " cannot take the name from a PROXY header here; use "
-                          "the section auth.certificate");
+        set("ssl_options." + name,
+            config::quoted(forwarded_certificate_part(value->text)), *value);
     }
   }
 
@@ -390,6 +389,10 @@ std::vector<emqx_listener> listeners_of_type(import_draft& into,
 }
 
 } // namespace
+
+std::string forwarded_certificate_part(const std::string& part) {
+  return part == "dn" ? "cn" : part;
+}
 
 bool is_mqtt_identity_setting(std::string_view key) {
   return key.starts_with("peer_cert_as_") || key == "use_username_as_clientid"

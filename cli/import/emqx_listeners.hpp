@@ -28,6 +28,10 @@ struct emqx_listener {
 /// Whether `import_emqx_listeners` deals with this key of the section `mqtt`.
 bool is_mqtt_identity_setting(std::string_view key);
 
+/// What a value of `peer_cert_as_*` means behind a load balancer. A PROXY
+/// header has only the common name, which EMQX also takes for `dn`.
+std::string forwarded_certificate_part(const std::string& part);
+
 /// Imports the listeners, including those that EMQX opens by default, but not
 /// their authentication. A listener with a restriction that cannot be carried
 /// over is closed.

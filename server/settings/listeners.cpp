@@ -188,13 +188,16 @@ listeners_of(const config::settings& from) {
       if (!x.common.enable)
         continue;
       auto one = options_of<kind()>(name, x.common, from.node.data_dir);
+      one.username_from =
+        static_cast<actors::certificate_part>(x.ssl.peer_cert_as_username);
+      one.clientid_from =
+        static_cast<actors::certificate_part>(x.ssl.peer_cert_as_clientid);
+      one.needs_forwarded_certificate =
+        x.ssl.fail_if_no_peer_cert
+        && x.ssl.verify != config::verify_mode::verify_peer;
       if constexpr (kind == config::listener_kind::ssl
                     || kind == config::listener_kind::wss) {
         one.handshake_timeout = x.ssl.handshake_timeout;
-        one.username_from =
-          static_cast<actors::certificate_part>(x.ssl.peer_cert_as_username);
-        one.clientid_from =
-          static_cast<actors::certificate_part>(x.ssl.peer_cert_as_clientid);
         try {
           one.tls =
             context_of(config::listener_section(kind, name) + ".ssl_options",

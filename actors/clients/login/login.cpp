@@ -111,9 +111,14 @@ login::step login::receive(const protocol::frame& in,
 
 login::objection
 login::take_names_of_certificate(const login_surroundings& at) {
+  const auto& options = at.listener.options();
+  if (at.certificate == nullptr && options.needs_forwarded_certificate)
+    return refusal{reason_code::not_authorized,
+                   "the PROXY header names no verified certificate, and the "
+                   "listener has fail_if_no_peer_cert",
+                   "not authorized"};
   if (at.certificate == nullptr)
     return std::nullopt;
-  const auto& options = at.listener.options();
   const auto fits = [](const std::string& name, std::size_t longest) {
     return name.size() <= longest && protocol::is_valid_utf8(name);
   };
