@@ -214,12 +214,11 @@ private:
       return add("the user has no password: set password or password_hash");
     if (made.password && !row.hash.empty())
       return add("there is a password and a hash: remove one of them");
-    if (!made.password) {
-      auto text = hash_of_emqx(options_.hashes, row.hash, row.salt);
-      if (!text)
-        return add(std::move(text).error());
-      made.who.hash = text.value().text();
-    }
+    if (!made.password)
+      if (auto problem =
+            set_emqx_credential(made, options_.hashes, row.hash, row.salt);
+          !problem.empty())
+        return add(std::move(problem));
     keep(std::move(made));
   }
 
@@ -299,7 +298,8 @@ hash_of_emqx(const std::optional<hashed_with>& known, const std::string& hash,
   if (!known)
     return std::unexpected{
       "the file does not say how this hash was made: name it with "
-      "--hashed-with, e.g. sha256-suffix, which is EMQX's default"};
+      "--hashed-with or ?hashed_with=, e.g. sha256-suffix, which is EMQX's "
+      "default"};
   const auto& how = *known;
   const auto salt_text = base::to_base64(salt, base::base64::padded);
   const auto hash_text = base::to_base64(*bytes, base::base64::padded);
@@ -318,6 +318,25 @@ hash_of_emqx(const std::optional<hashed_with>& known, const std::string& hash,
     + base::to_base64(*bytes, base::base64::adapted));
 }
 
+std::string set_emqx_credential(imported_user& user,
+                                const std::optional<hashed_with>& known,
+                                const std::string& stored,
+                                const std::string& salt) {
+  const auto used = known && known->is_unsalted ? std::string{} : salt;
+  if (!known || !known->is_plain) {
+    auto hash = hash_of_emqx(known, stored, used);
+    if (!hash)
+      return std::move(hash).error();
+    user.who.hash = hash.value().text();
+    return {};
+  }
+  if (known->salt_first ? !stored.starts_with(used) : !stored.ends_with(used))
+    return "the password does not contain its salt";
+  user.password = stored.substr(known->salt_first ? used.size() : 0,
+                                stored.size() - used.size());
+  return {};
+}
+
 base::parsed<hashed_with> hashed_with::parse(std::string_view text) {
   hashed_with made;
   const auto colon = text.find(':');
@@ -326,13 +345,15 @@ base::parsed<hashed_with> hashed_with::parse(std::string_view text) {
   const auto digest = name.substr(0, name.find('-'));
   const auto place = name.substr(digest.size());
   if ((digest == "md5" || digest == "sha" || digest == "sha256"
-       || digest == "sha512")
-      && (place == "-suffix" || place == "-prefix")) {
+       || digest == "sha512" || digest == "plain")
+      && (place == "-suffix" || place == "-prefix" || place == "-disable")) {
     made.algorithm = digest == "md5"   ? hash_algorithm::salted_md5
                      : digest == "sha" ? hash_algorithm::salted_sha1
                      : sha512          ? hash_algorithm::salted_sha512
                                        : hash_algorithm::salted_sha256;
-    made.salt_first = name.ends_with("prefix");
+    made.salt_first = place == "-prefix";
+    made.is_unsalted = place == "-disable";
+    made.is_plain = digest == "plain";
     if (colon == text.npos)
       return made;
   } else if (name == "pbkdf2-sha256" || name == "pbkdf2-sha512"
@@ -348,7 +369,8 @@ base::parsed<hashed_with> hashed_with::parse(std::string_view text) {
   }
   return std::unexpected{
     std::string{"hashes are made with sha256-suffix, sha256-prefix, "
-                "the same with sha512, sha or md5, pbkdf2-sha256:N, "
+                "sha256-disable (no salt), the same with sha512, sha, md5 or "
+                "plain, pbkdf2-sha256:N, "
                 "pbkdf2-sha512:N or pbkdf2-sm3:N, N iterations up to "}
     + std::to_string(hash_cost::iterations_max)};
 }

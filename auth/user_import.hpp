@@ -17,9 +17,10 @@ struct hashed_with {
   bool salt_first = false;      ///< `salt_position = prefix`
   std::uint32_t iterations = 0; ///< PBKDF2
   bool is_unsalted = false;     ///< `salt_position = disable`
+  bool is_plain = false;        ///< The "hash" is the password with its salt.
 
-  /// "sha256-suffix" (EMQX's default), "sha256-prefix", the same with sha512,
-  /// sha or md5, "pbkdf2-sha256:N", "pbkdf2-sha512:N", "pbkdf2-sm3:N".
+  /// "sha256-suffix", "sha256-prefix", "sha256-disable", the same with sha512,
+  /// sha, md5 or plain, "pbkdf2-sha256:N", "pbkdf2-sha512:N", "pbkdf2-sm3:N".
   static base::parsed<hashed_with> parse(std::string_view text);
 };
 
@@ -41,6 +42,13 @@ struct imported_user {
   user who; ///< without a hash if there is a password
   std::optional<std::string> password;
 };
+
+/// Gives the user the hash that EMQX has stored, or the password within it.
+/// @returns what is wrong with them, or an empty text.
+std::string set_emqx_credential(imported_user& user,
+                                const std::optional<hashed_with>& known,
+                                const std::string& stored,
+                                const std::string& salt);
 
 struct imported_users {
   std::vector<imported_user> users;

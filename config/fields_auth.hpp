@@ -55,9 +55,10 @@ inline const auto fields<auth_users> = field_list{
         "import_file",
         {0, 4'096, "bytes"},
         reload::cold,
-        "Path of a file from `troupe import`, whose users and ACL rules are "
-        "added to the built-in database before the listeners open. It never "
-        "undoes a change or a deletion."},
+        "Path of a file from `troupe import`, whose users, ACL rules, API "
+        "keys and tenants are stored before the listeners open. It never "
+        "undoes a change of them, or the deletion of a user, an ACL rule or a "
+        "key."},
   field{&auth_users::precedence, "precedence", reload::cold,
         "Whose password a client needs if both its client ID and its user name "
         "have one. The user name's password is needed in any case."},
@@ -82,6 +83,13 @@ inline const auto fields<auth_users> = field_list{
         {1'000, 5'000'000, "iterations"},
         reload::hot,
         "The number of iterations of new pbkdf2 hashes, which use SHA-256."},
+  field{&auth_users::hashed_with,
+        "hashed_with",
+        {0, 64, "bytes"},
+        reload::hot,
+        "How the hashes that are uploaded to the HTTP API were made, such as "
+        "`sha256-prefix` or `pbkdf2-sha512:4096`. If this is empty, each "
+        "upload has to name its algorithm."},
   field{&auth_users::hash_threads,
         "hash_threads",
         {1, 64, "threads"},

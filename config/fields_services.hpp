@@ -16,7 +16,15 @@ inline const auto fields<settings::top_level> = field_list{
   field{&settings::top_level::allow_anonymous, "allow_anonymous", reload::hot,
         "Whether clients without a user name or certificate may connect. While "
         "neither users nor certificates are configured, loopback addresses and "
-        "Unix sockets accept such clients regardless of this setting."}};
+        "Unix sockets accept such clients regardless of this setting."},
+  field{&settings::top_level::imported_rules_file,
+        "imported_rules_file",
+        {0, 4'096, "bytes"},
+        reload::cold,
+        "Path of a file from `troupe import` with connectors, actions, "
+        "sources, rules, schemas and validations. Each is stored once, before "
+        "the listeners open, and is then changed or deleted with the HTTP "
+        "API."}};
 
 template <>
 inline constexpr std::string_view about<retainer> = "Retained messages.";

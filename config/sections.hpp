@@ -357,6 +357,7 @@ struct auth_users {
   password_algorithm hash_algorithm = password_algorithm::argon2id;
   std::uint32_t bcrypt_cost = 10;
   std::uint32_t pbkdf2_iterations = 4'096;
+  std::string hashed_with = "sha256-suffix"; ///< empty: each upload says it
   std::uint32_t hash_threads = 1;
   std::uint32_t hash_queue = 1'000;
   std::uint32_t cache_entries = 131'072;
@@ -571,6 +572,7 @@ struct dashboard_ldap {
 struct settings {
   struct top_level {
     bool allow_anonymous = false;
+    std::string imported_rules_file;
   } root_keys;
 
   config::mqtt mqtt;

@@ -35,6 +35,7 @@ constexpr std::string_view should_match[] = {
   "auth.certificate.",
   "auth.explicit_head_office",
   "auth.guard.",
+  "auth.users.hashed_with",
   "auth.users.precedence",
   "auth.users.scram",
   "auth.users.unknown",

@@ -223,7 +223,7 @@ config::auth_users user_settings(api_server& api) {
 /// @returns what is wrong with the password, or nothing.
 std::string set_password(api_server& api, auth::user& into,
                          const std::string& password) {
-  server::password_hasher hasher{user_settings(api)};
+  server::password_hasher hasher{settings};
   const auto work = [&] {
     ::setpriority(PRIO_PROCESS, static_cast<id_t>(::gettid()), nice);
     return hasher.run(into, password);
@@ -490,11 +490,15 @@ api_result import_users(api_server& api, const api_request& request) {
   if (auto no = wrong_place(request))
     return std::move(*no);
   auth::import_options options;
-  const auto& how = request.parameter("hashed_with");
-  auto hashes = auth::hashed_with::parse(how.empty() ? "sha256-suffix" : how);
-  if (!hashes)
-    return api_result::failure(400, "BAD_REQUEST", hashes.error());
-  options.hashes = hashes.value();
+  const auto settings = user_settings(api);
+  const auto& named = request.parameter("hashed_with");
+  if (const auto& how = named.empty() ? settings.hashed_with : named;
+      !how.empty()) {
+    const auto hashes = auth::hashed_with::parse(how);
+    if (!hashes)
+      return api_result::failure(400, "BAD_REQUEST", hashes.error());
+    options.hashes = hashes.value();
+  }
   const auto file = base::decode_text(
     std::string{request.body.as_string()},
     {request.parameter("encoding"), base::named_with::parameter});
@@ -554,7 +558,7 @@ constexpr api_field import_parameters[] = {
   text("type",
        "plain or hash; ignored, because the file's columns say which it is"),
   text("hashed_with", "The algorithm of the hashes, as for troupe passwd "
-                      "import; sha256-suffix by default"),
+                      "import; auth.users.hashed_with by default"),
   encoding_parameter,
   text("ns", "The tenant of the users for whom the file names none, or "
              "@head-office")
