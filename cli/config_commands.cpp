@@ -83,6 +83,7 @@ int check_config(const config::load_result& read, const std::string& file) {
   for (const auto& x : checked.accounts.warnings)
     std::printf("%s\n", config::to_string(x).c_str());
   warn_of_expired(loaded.values, checked);
+  checked.definitions.append_range(checked.imported_definitions);
   for (const auto& x : checked.definitions)
     for (const auto& text : x.warnings)
       std::printf("%s: %s: %s\n", file.c_str(), x.title().c_str(),

@@ -279,7 +279,8 @@ void broker::start(operator_interfaces& operators) {
     start_wait_.set(
       "waiting until the rules of the configuration file are in force");
     if (const auto started =
-          rules_->start_with_file(std::move(checked.definitions));
+          rules_->start_with_file(std::move(checked.definitions),
+                                  std::move(checked.imported_definitions));
         !started)
       throw start_error(exit_configuration, started.error().message);
     start_wait_.set(std::string{});

@@ -7,6 +7,7 @@
 #include "base/secrets.hpp"
 #include "base/text_file.hpp"
 #include "base/wall_time.hpp"
+#include "net/drivers/named_files.hpp"
 #include "net/drivers/tls.hpp"
 
 #include <algorithm>
@@ -96,8 +97,10 @@ jwt_public_key public_key_in(const json::object& settings) {
     throw drivers::bad_setting{"public_key: is needed for public-key"};
   if (pem.find(pem_marker) == std::string::npos) {
     try {
-      pem = base::read_text_file(
-        pem.starts_with("file://") ? pem.substr(7) : pem, 65'535);
+      pem = base::read_text_file(pem.starts_with("file://")
+                                   ? pem.substr(7)
+                                   : drivers::resolved_path(pem),
+                                 65'535);
     } catch (const std::filesystem::filesystem_error& failed) {
       throw drivers::bad_setting{
         "public_key: is not in PEM format, and cannot be read as a file: "

@@ -13,6 +13,12 @@ embedded_files::~embedded_files() {
     std::filesystem::remove(created_.back(), ignored);
 }
 
+void embedded_files::keep(std::string_view text) {
+  std::erase_if(created_, [text](const std::filesystem::path& file) {
+    return text.contains(file.filename().string());
+  });
+}
+
 void embedded_files::extract(hocon_value& settings) {
   constexpr std::size_t files_max = 1'000;
   for (auto& item : settings.items)

@@ -5,6 +5,7 @@
 #include "cli/import/hocon.hpp"
 
 #include <filesystem>
+#include <string_view>
 #include <utility>
 
 namespace troupe::cli {
@@ -23,7 +24,8 @@ public:
   /// @throws std::filesystem::filesystem_error  one cannot be written
   void extract(hocon_value& settings);
 
-  void keep() { created_.clear(); }
+  /// Keeps the files that `text` names.
+  void keep(std::string_view text);
 
 private:
   std::filesystem::path directory_;

@@ -1,5 +1,6 @@
 #include "cli/import/emqx4_listeners.hpp"
 
+#include "base/tenant_name.hpp"
 #include "cli/import/emqx_clients.hpp"
 #include "cli/import/emqx_listeners.hpp"
 #include "cli/import/emqx_rules.hpp"
@@ -140,14 +141,8 @@ public:
                                        "which is the default of EMQX 4");
     }
     if (const auto* mountpoint =
-          conf_.take_any({own + "mountpoint", zone + "mountpoint"})) {
-      const auto prefix = emqx4_filter(mountpoint->text);
-      into_.set_text(key + "mountpoint", prefix.filter, place_of(*mountpoint));
-      if (!prefix.unsupported.empty())
-        into_.close(listener.section, place_of(*mountpoint),
-                    "its mountpoint contains " + prefix.unsupported
-                      + ", which cannot be carried over");
-    }
+          conf_.take_any({own + "mountpoint", zone + "mountpoint"}))
+      carry_mountpoint(listener, *mountpoint);
     import_emqx_leniency(
       into_, listener.section, listener.at,
       conf_.take_any({zone + "strict_mode", "mqtt.strict_mode"}));
@@ -259,6 +254,29 @@ public:
   }
 
 private:
+  /// One fixed level, such as `north/`, is the prefix that a tenant has here.
+  void carry_mountpoint(const emqx_listener& listener,
+                        const hocon_value& mountpoint) {
+    const auto at = place_of(mountpoint);
+    const auto& text = mountpoint.text;
+    if (const auto name = text.substr(0, text.find('/'));
+        text == name + '/' && base::is_tenant_name(name)) {
+      into_.set_tenant(listener.section, name, at);
+      return into_.leave_out(
+        at, "the mountpoint " + text + " becomes the tenant " + name
+              + ", so add --namespace " + name
+              + " to troupe ctl move. Unlike in EMQX, its clients share no "
+                "session or shared group with those of other listeners, and "
+                "their Response Topics get the prefix too");
+    }
+    const auto prefix = emqx4_filter(text);
+    into_.set_text(listener.section + ".mountpoint", prefix.filter, at);
+    if (!prefix.unsupported.empty())
+      into_.close(listener.section, at,
+                  "its mountpoint contains " + prefix.unsupported
+                    + ", which cannot be carried over");
+  }
+
   static void put_setting(hocon_value& root, std::vector<std::string> path,
                           const std::string& key, const hocon_value& value) {
     if (key == "max_conn_rate" || key == "rate_limit" || key == "mountpoint"

@@ -60,6 +60,16 @@ void import_accounts::add_acl_row(const import_rule& rule, std::uint64_t rank) {
   }
 }
 
+void import_accounts::add_record(const std::string& kind,
+                                 const std::string& name,
+                                 const std::string& text) {
+  const auto key = kind + ' ' + name;
+  if (base::packed_map::cursor{all_, key}.is_at(key))
+    return;
+  all_.put({key, 0, text});
+  text_bytes_ += key.size() + text.size();
+}
+
 std::string import_accounts::users_text() const {
   std::string text;
   for (base::packed_map::cursor at{all_, "user "}; at; at.next())

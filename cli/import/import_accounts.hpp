@@ -21,7 +21,12 @@ public:
   /// @param rule  has at most one name, and no condition but QoS and RETAIN.
   /// @param rank  orders the rows of a name; equal ones keep their order.
   void add_acl_row(const import_rule& rule, std::uint64_t rank);
+  /// Adds a line that begins with `kind`, unless it has this name already.
+  /// @param kind  `key` or `tenant`
+  void add_record(const std::string& kind, const std::string& name,
+                  const std::string& text);
 
+  bool empty() const { return text_bytes_ == 0; }
   std::size_t users() const { return users_; }
   std::size_t acl_rows() const { return acl_rows_; }
 

@@ -5,11 +5,16 @@
 #include "cli/import/emqx_import.hpp"
 #include "cli/import/mosquitto_import.hpp"
 #include "config/load.hpp"
+#include "config/text.hpp"
+#include "protocol/hash.hpp"
 #include "server/process/exit_codes.hpp"
 #include "server/text/text.hpp"
 
+#include <boost/algorithm/string/replace.hpp>
+
 #include <cstdio>
 #include <filesystem>
+#include <format>
 #include <stdexcept>
 
 namespace troupe::cli {
@@ -59,6 +64,41 @@ bool keep_places(import_draft& draft, const fs::path& before) {
   return is_movable;
 }
 
+/// Makes the settings name their certificates and keys below `${config_dir}`.
+/// @param is_for_node  The folder is going to another machine. Otherwise, a
+///   file stays where the other broker has it, since it may be renewed there.
+/// @returns the copies to write.
+std::vector<output> bring_files(const import_files& from,
+                                const fs::path& directory, bool is_for_node,
+                                std::string& settings, std::string& rules) {
+  std::vector<output> copies;
+  for (const auto& [place, named] : from.places()) {
+    const auto before = " = " + config::quoted(place);
+    if (!settings.contains(before) && !rules.contains(before))
+      continue;
+    auto inside = fs::path{place}.lexically_relative(directory);
+    if (inside.empty() || *inside.begin() == "..") {
+      if (place == named && !is_for_node)
+        continue;
+      // Each node's import chooses the same name, which a shared rule needs.
+      inside = std::format("certificates/{:08x}-{}",
+                           protocol::hash64(named) & 0xFFFF'FFFFU,
+                           fs::path{place}.filename().string());
+      try {
+        copies.push_back(
+          {directory / inside, base::read_whole_file(place, 64U << 20U)});
+      } catch (const fs::filesystem_error&) {
+        continue; // The notes name what cannot work without the file.
+      }
+    }
+    const auto after =
+      " = " + config::quoted(std::string{own_folder} + inside.string());
+    boost::algorithm::replace_all(settings, before, after);
+    boost::algorithm::replace_all(rules, before, after);
+  }
+  return copies;
+}
+
 std::string count_of(std::size_t n, const char* what) {
   return std::to_string(n) + ' ' + what + (n == 1 ? "" : "s");
 }
@@ -69,9 +109,7 @@ CLI::App* import_commands::add_broker(const char* name, const char* files) {
   auto* const to = import_->add_subcommand(name, files);
   to->add_option("FILE", files_, "The files, in any order")->required();
   to->add_option("-o,--output", directory_,
-                 "Directory for troupe.toml, users and acl.toml. If you move "
-                 "them later, change the paths in troupe.toml, unless the "
-                 "directory is a node's folder from troupe setup")
+                 "Directory for troupe.toml and the files that it names")
     ->type_name("DIR")
     ->required();
   to->add_option(
@@ -131,15 +169,15 @@ int import_commands::make() const {
   for (const auto& x : from.named())
     title += (&x == &from.named()[0] ? " " : ", ") + server::printable(x.name);
   title += '\n';
-  const bool is_movable =
+  const bool is_for_node =
     replace_ && keep_places(draft, directory / "troupe.toml");
+  const auto name_file = [&](const char* key, const char* name) {
+    draft.set_text(key, std::string{own_folder} + name, {});
+  };
   const auto add_file = [&](const char* key, const char* name,
                             std::string text) {
     all.push_back({directory / name, std::move(text)});
-    draft.set_text(key,
-                   is_movable ? std::string{own_folder} + name
-                              : all.back().file.string(),
-                   {});
+    name_file(key, name);
   };
   // As in the original, only EMQX's users are in the built-in database.
   const auto& accounts = draft.accounts();
@@ -148,16 +186,23 @@ int import_commands::make() const {
              mosquitto_->parsed() ? accounts.users_text()
                                   : import_accounts{}.users_text());
   if (!mosquitto_->parsed() && accounts.users() + accounts.acl_rows() != 0)
-    add_file("auth.users.import_file", "imported-users", draft.accounts_text());
+    name_file("auth.users.import_file", "imported-users");
   if (!draft.bans_text().empty())
     add_file("auth.bans_file", "imported-bans.jsonl", draft.bans_text());
   if (draft.has_rules())
     add_file("auth.acl.file", "acl.toml", draft.rules_text(title));
   draft.settle();
-  if (draft.has_api_keys()) // `settle` would look for the file.
-    add_file("api_key.bootstrap_file", "api_keys", draft.api_keys_text());
-  all.push_back({directory / "troupe.toml",
-                 draft.settings_text(title) + draft.definitions_text()});
+  // `settle` must not take a file of only keys and tenants for one of users.
+  if (!mosquitto_->parsed() && !accounts.empty())
+    add_file("auth.users.import_file", "imported-users", draft.accounts_text());
+  if (draft.definitions() != 0)
+    name_file("imported_rules_file", "imported-rules.toml");
+  auto settings = draft.settings_text(title);
+  auto rules = title + draft.definitions_text();
+  all.append_range(bring_files(from, directory, is_for_node, settings, rules));
+  if (draft.definitions() != 0)
+    all.push_back({directory / "imported-rules.toml", rules});
+  all.push_back({directory / "troupe.toml", settings});
   for (const auto& x : all)
     if (!replace_ && fs::exists(x.file)) {
       std::fprintf(stderr,
@@ -166,10 +211,11 @@ int import_commands::make() const {
                    server::printable(x.file.string()).c_str());
       return server::exit_failure;
     }
-  base::make_directories(directory);
-  for (const auto& x : all)
+  for (const auto& x : all) {
+    base::make_directories(x.file.parent_path());
     base::replace_file(x.file, x.text);
-  embedded.keep();
+  }
+  embedded.keep(settings + rules);
   tell(draft);
   for (const auto& x : all)
     std::printf("%s\n", server::printable(x.file.string()).c_str());

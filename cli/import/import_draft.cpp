@@ -3,6 +3,7 @@
 #include "admin/operations/access/api_keys.hpp"
 #include "auth/acl.hpp"
 #include "base/message_size.hpp"
+#include "base/tenant_name.hpp"
 #include "base/utf8.hpp"
 #include "config/load.hpp"
 #include "config/text.hpp"
@@ -28,7 +29,7 @@ std::string section_of(const std::string& key) {
   return end == key.npos ? std::string{} : key.substr(0, end);
 }
 
-/// A configuration file may have 1 MB; the rest is left for the settings.
+/// Their file may have 1 MB; the rest is left for its title and longer paths.
 constexpr std::size_t definitions_bytes_max = 900'000;
 
 } // namespace
@@ -161,20 +162,45 @@ bool import_draft::add_api_key(const std::string& id,
                                const std::string& secret) {
   const auto line = id + ':' + secret;
   std::vector<std::string> problems;
+  const auto keys = admin::read_key_file(line, "", problems);
   // A second colon would begin the role, and spaces around a line are dropped.
   if (std::count(line.begin(), line.end(), ':') != 1
       || line.find_first_of(" \t\r\n") != line.npos || !base::is_utf8(line)
-      || admin::read_key_file(line, "", problems).size() != 1)
+      || keys.size() != 1 || !admin::problem_of_key_name(id).empty())
     return false;
-  api_keys_.emplace(id, secret);
+  accounts_.add_record("key", id, admin::to_record(keys.front()));
   return true;
 }
 
-std::string import_draft::api_keys_text() const {
-  std::string text;
-  for (const auto& [id, secret] : api_keys_)
-    text += id + ':' + secret + '\n';
-  return text;
+void import_draft::take_key_file(const config::settings& all) {
+  const std::string name = "api_key.bootstrap_file";
+  if (!has(name))
+    return;
+  try {
+    for (const auto& key : admin::keys_of_file(all))
+      if (const auto why = admin::problem_of_key_name(key.name); why.empty())
+        accounts_.add_record("key", key.name, admin::to_record(key));
+      else
+        leave_out(origin_of(name), why + "; that key is left out");
+    settings_.erase(name);
+  } catch (const std::runtime_error& why) {
+    refuse(name, why.what());
+  }
+}
+
+void import_draft::set_tenant(const std::string& section,
+                              const std::string& name,
+                              const import_place& from) {
+  set_text(section + ".namespace", name, from);
+  accounts_.add_record("tenant", name, name);
+  has_tenants_ = true;
+}
+
+void import_draft::grant_head_office() {
+  for (const auto& section : listener_sections())
+    if (!has(section + ".namespace"))
+      set_text(section + ".namespace", std::string{base::head_office},
+               place_of(section));
 }
 
 bool import_draft::add_definition(const std::string& toml) {
@@ -242,6 +268,12 @@ void import_draft::set_hash_algorithm(const std::string& name,
     set(name == "bcrypt" ? "auth.users.bcrypt_cost"
                          : "auth.users.pbkdf2_iterations",
         std::to_string(rounds), from, if_refused::omit);
+}
+
+void import_draft::set_uploaded_hashes(const std::string& how,
+                                       const import_place& from) {
+  set_text("auth.users.hashed_with", auth::hashed_with::parse(how) ? how : "",
+           from);
 }
 
 server::password_hasher import_draft::hasher() const {
@@ -379,6 +411,8 @@ void import_draft::lower_packet_sizes() {
 
 void import_draft::settle() {
   lower_packet_sizes();
+  if (has_tenants_)
+    grant_head_office();
   for (;;) {
     disable_closed_listeners();
     config::sources from;
@@ -387,11 +421,7 @@ void import_draft::settle() {
     const auto read = config::load(from);
     if (const auto* const good = std::get_if<config::loaded>(&read)) {
       settle_certificates(good->values);
-      try {
-        admin::keys_of_file(good->values);
-      } catch (const std::runtime_error& why) {
-        refuse("api_key.bootstrap_file", why.what());
-      }
+      take_key_file(good->values);
       disable_closed_listeners();
       return;
     }

@@ -87,6 +87,10 @@ public:
   /// @param rounds  EMQX's `salt_rounds` or `iterations`; 0 for the default
   void set_hash_algorithm(const std::string& name, std::uint32_t rounds,
                           const import_place& from);
+  /// Sets how the hashes that programs upload were made. If this broker lacks
+  /// the algorithm, it refuses such uploads.
+  /// @param how  for `auth::hashed_with::parse`
+  void set_uploaded_hashes(const std::string& how, const import_place& from);
   /// Puts the built-in database next in the chain of ACL sources.
   void add_built_in_acl();
   /// Adds a row to the built-in database, narrowed or widened as by `add`.
@@ -107,10 +111,13 @@ public:
   /// Adds an administrator's key, unless there is one with this ID.
   /// @returns false if a line of `api_key.bootstrap_file` cannot have it.
   bool add_api_key(const std::string& id, const std::string& secret);
-  bool has_api_keys() const { return !api_keys_.empty(); }
+  /// Gives the listener's clients a tenant. `settle` grants the head office to
+  /// the other listeners, whose clients saw all topics before.
+  void set_tenant(const std::string& section, const std::string& name,
+                  const import_place& from);
 
   /// Appends a checked TOML table, such as `[connectors.http.erp]`.
-  /// @returns false if troupe.toml would become too large.
+  /// @returns false if their file would become too large.
   bool add_definition(const std::string& toml);
 
   /// Appends a table of `[[authentication]]` or `[[authorization.sources]]`.
@@ -132,7 +139,6 @@ public:
   /// @param title  comment lines for the top
   std::string settings_text(const std::string& title) const;
   const std::string& definitions_text() const { return definitions_text_; }
-  std::string api_keys_text() const;
   std::string rules_text(const std::string& title) const;
   std::size_t settings() const { return settings_.size(); }
   std::size_t users() const { return accounts_.users(); }
@@ -158,6 +164,8 @@ private:
   bool refuse(const std::string& key, const std::string& why);
   import_place place_of(const std::string& section) const;
   void lower_packet_sizes();
+  void grant_head_office();
+  void take_key_file(const config::settings& all);
   void disable_closed_listeners();
   void settle_certificates(const config::settings& all);
 
@@ -172,7 +180,7 @@ private:
   bool has_client_ids_ = false;
   std::string bans_text_;
   bool asks_ = false;
-  std::map<std::string, std::string> api_keys_; ///< secrets by ID
+  bool has_tenants_ = false;
   std::vector<std::string> backend_tables_;
   std::vector<std::string> hook_tables_;
   bool has_incomplete_logins_ = false;

@@ -160,6 +160,11 @@ void import_files::refuse_unused_empty_files() const {
 
 std::string import_files::place_of(const std::string& path,
                                    const std::string& by) const {
+  return places_.emplace(locate(path, by), path).first->first;
+}
+
+std::string import_files::locate(const std::string& path,
+                                 const std::string& by) const {
   std::vector<fs::path> folders{fs::absolute(by).parent_path()};
   for (const auto& x : named_)
     folders.push_back(fs::absolute(x.name).parent_path());
@@ -205,7 +210,7 @@ std::optional<import_file> import_files::look_for(const std::string& path,
         return x;
   if (auto file = mounted_file(path))
     return file;
-  const auto place = place_of(path, by);
+  const auto place = locate(path, by);
   std::error_code ignored;
   if (!fs::is_regular_file(place, ignored))
     return assumed_file(path);

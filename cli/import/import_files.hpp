@@ -60,6 +60,9 @@ public:
   /// Likewise where it is, also of a directory; `path` itself if it is nowhere.
   std::string place_of(const std::string& path, const std::string& by) const;
 
+  /// The path that `place_of` was asked for, by each of its results.
+  const std::map<std::string, std::string>& places() const { return places_; }
+
   /// @throws std::runtime_error  it cannot be read, or is no text
   import_file read(const std::string& name) const;
 
@@ -69,6 +72,7 @@ public:
 
 private:
   import_file open_archive(const std::string& name);
+  std::string locate(const std::string& path, const std::string& by) const;
   /// @returns nullopt if no mount has the path.
   std::optional<std::string> on_host(const std::string& path) const;
   std::optional<import_file> mounted_file(const std::string& path) const;
@@ -86,6 +90,7 @@ private:
   /// The path that was asked for, by the name of each file that `find`
   /// returned.
   mutable std::map<std::string, std::string> found_;
+  mutable std::map<std::string, std::string> places_;
 };
 
 } // namespace troupe::cli

@@ -6,6 +6,7 @@
 
 #include <atomic>
 #include <filesystem>
+#include <memory>
 
 namespace troupe::net::drivers {
 
@@ -16,7 +17,25 @@ std::atomic<std::uint64_t>& reloads_so_far() {
   return count;
 }
 
+std::atomic<std::shared_ptr<const std::string>>& config_directory() {
+  static std::atomic directory{std::make_shared<const std::string>(".")};
+  return directory;
+}
+
 } // namespace
+
+void set_config_file(const std::string& file) {
+  const auto directory = std::filesystem::path{file}.parent_path();
+  config_directory() = std::make_shared<const std::string>(
+    directory.empty() ? "." : directory.string());
+}
+
+std::string resolved_path(std::string path) {
+  constexpr std::string_view placeholder = "${config_dir}";
+  if (path.starts_with(placeholder))
+    path.replace(0, placeholder.size(), *config_directory().load());
+  return path;
+}
 
 std::string hash_of_named_files(const boost::json::object& in) {
   constexpr std::string_view scheme = "file://";
@@ -34,8 +53,8 @@ std::string hash_of_named_files(const boost::json::object& in) {
     else if (!key.ends_with("file") && key != "public_key")
       continue;
     try {
-      hashes += std::to_string(std::hash<std::string>{}(
-        base::read_whole_file(std::string{path}, file_bytes_max)));
+      hashes += std::to_string(std::hash<std::string>{}(base::read_whole_file(
+        resolved_path(std::string{path}), file_bytes_max)));
     } catch (const std::filesystem::filesystem_error&) {
       hashes += '-'; // The user of the file reports it.
     }

@@ -9,6 +9,12 @@
 
 namespace troupe::net::drivers {
 
+/// Says which directory `${config_dir}` stands for in this process.
+void set_config_file(const std::string& file);
+/// Replaces `${config_dir}` at the beginning of a path. A definition that all
+/// nodes share thus names a file in each node's own folder. Thread-safe.
+std::string resolved_path(std::string path);
+
 /// Changes with the content of each file that the settings name. Blocks.
 std::string hash_of_named_files(const boost::json::object& in);
 

@@ -1,6 +1,7 @@
 #include "net/drivers/tls.hpp"
 
 #include "net/drivers/endpoint.hpp"
+#include "net/drivers/named_files.hpp"
 #include "net/pem_files.hpp"
 #include "net/tls_library.hpp"
 
@@ -12,7 +13,7 @@ std::string path_of(const boost::json::object& in, const std::string& name) {
   // EMQX takes the content here too. It would be shown, and it may be a key.
   if (path.find("-----BEGIN") != std::string::npos)
     throw bad_setting{name + ": must be the path of a file, not its content"};
-  return path;
+  return resolved_path(std::move(path));
 }
 
 net::ssl_ctx_ptr context_for(const tls_options& tls) {

@@ -221,7 +221,7 @@ void catalog::prepare(change& x, std::size_t& stored_count) {
   const bool is_new = x.before.revision == 0;
   check_limits(after, is_new ? stored_count : 0);
   // A file may change a schema and its rules together; messages wait between.
-  if (after.files.empty())
+  if (after.files.empty() && !x.may_lack_schemas)
     check_uses(after, port_.records());
   // No message can wait for a validation, so one of a file needs its schemas
   // too.

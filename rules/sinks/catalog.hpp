@@ -43,6 +43,8 @@ public:
     definition after;  ///< It has no id if the definition is removed.
     /// What `put` or `remove` would throw, or null.
     std::exception_ptr failure{};
+    /// An import disables a rule whose schema it has left out.
+    bool may_lack_schemas = false;
   };
 
   catalog(node_port& port, engine& runner, std::stop_token stop)

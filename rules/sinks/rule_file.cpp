@@ -1,5 +1,6 @@
 #include "rules/sinks/rule_file.hpp"
 
+#include "base/text_file.hpp"
 #include "base/toml.hpp"
 #include "protocol/safe_text.hpp"
 #include "rules/sinks/catalog.hpp"
@@ -8,6 +9,7 @@
 #include "rules/sinks/validations/validation_checks.hpp"
 
 #include <algorithm>
+#include <filesystem>
 #include <map>
 
 namespace troupe::rules::sinks {
@@ -167,12 +169,24 @@ private:
 
 std::vector<definition> rules_of_file(const std::string& text,
                                       const std::string& file) {
-  // It was parsed once already, for the other settings.
-  const auto root = std::get<toml::table>(base::parse_toml(text, file));
+  const auto parsed = base::parse_toml(text, file);
+  if (const auto* const why = std::get_if<base::toml_mistake>(&parsed))
+    throw std::runtime_error{file + ':' + std::to_string(why->line) + ": "
+                             + why->text};
   reader from{file};
   for (const auto of : sinks::all_subjects)
-    from.read(root, of);
+    from.read(std::get<toml::table>(parsed), of);
   return from.finish();
+}
+
+std::vector<definition> imported_rules(const std::string& file) try {
+  if (file.empty())
+    return {};
+  return rules_of_file(base::read_text_file(file, 1U << 20U), file);
+} catch (const std::filesystem::filesystem_error& why) {
+  throw std::runtime_error{file + ": cannot be read: " + why.code().message()
+                           + "; copy it from the output of troupe import, or "
+                             "remove imported_rules_file"};
 }
 
 } // namespace troupe::rules::sinks

@@ -14,4 +14,8 @@ namespace troupe::rules::sinks {
 std::vector<sinks::definition> rules_of_file(const std::string& text,
                                              const std::string& file);
 
+/// Reads the file of the setting `imported_rules_file`, unless that is empty.
+/// @throws std::runtime_error  with a line for each mistake.
+std::vector<sinks::definition> imported_rules(const std::string& file);
+
 } // namespace troupe::rules::sinks

@@ -1,6 +1,7 @@
 #include "rules/sinks/rule_service.hpp"
 
 #include "actors/observation/alarm_board.hpp"
+#include "actors/routing/metadata/record_table.hpp"
 #include "net/drivers/named_files.hpp"
 #include "rules/sinks/definitions/placeholder_check.hpp"
 #include "rules/sinks/delivery/split_gate.hpp"
@@ -80,8 +81,11 @@ bool rule_service::follow_file(std::vector<definition> all,
   return was_tried && last_.problems.empty();
 }
 
-base::result<void> rule_service::start_with_file(std::vector<definition> all) {
+base::result<void>
+rule_service::start_with_file(std::vector<definition> all,
+                              std::vector<definition> imported) {
   std::unique_lock lock(mutex_);
+  imported_ = std::move(imported);
   of_file_ = std::move(all);
   lock.unlock();
   task_.wake_and_wait();
@@ -123,13 +127,15 @@ rule_service::carry_out(const std::vector<definition>& all) {
   attempt report;
   try {
     catalog_.undo_unfinished();
-    for (const auto of : all_subjects)
+    for (const auto of : all_subjects) {
       apply(declarations(all, of), report);
+      store_imported(of, report);
+    }
     for (auto of = all_subjects.rbegin(); of != all_subjects.rend(); ++of)
       apply(withdrawals(all, *of), report);
     // The removals may have made room for definitions beyond the limit.
     report.interrupted |= report.removed_any && !report.problems.empty();
-    if (!all.empty())
+    if (!all.empty() || !imported_.empty())
       catalog_.await_in_force();
   } catch (const std::exception& e) {
     report.problems.push_back(
@@ -181,18 +187,47 @@ rule_service::withdrawals(const std::vector<definition>& all,
         || std::erase(after.files, port_.node_name()) == 0)
       continue;
     changes.push_back({x, {}});
-    if (!after.files.empty())
+    // A new import has moved it out of the configuration file.
+    if (!after.files.empty()
+        || std::ranges::contains(imported_, x.title(), &definition::title))
       changes.back().after = std::move(after);
   }
   return changes;
 }
 
-void rule_service::apply(std::vector<sinks::catalog::change> changes,
-                         attempt& report) {
+void rule_service::store_imported(subject of, attempt& report) {
+  // Each title that an import has ever brought has a record, which outlives the
+  // definition.
+  const actors::text_table marks{port_.records(), "imported/"};
+  std::vector<catalog::change> changes;
+  for (const auto& x : imported_)
+    if (x.of == of && !marks.contains(x.title()) && !catalog_.find(of, x.id))
+      changes.push_back({{of, x.id}, x, nullptr, !x.enabled()});
+  // A mark that is older than the new record means that this node was behind:
+  // another one had stored the definition, and it has been deleted since.
+  std::vector<catalog::change> revived;
+  for (const auto& x : apply(std::move(changes), report))
+    if (std::uint64_t marked = 0; !x.failure
+                                  && marks.find(x.after.title(), &marked)
+                                  && marked < x.after.revision)
+      revived.push_back({catalog_.find(of, x.after.id).value_or(x.after), {}});
+  catalog_.apply(revived, catalog::waiting::discard);
+  std::vector<actors::record_update> stored;
+  for (const auto& x : imported_)
+    if (x.of == of && !marks.contains(x.title()) && catalog_.find(of, x.id))
+      stored.push_back({x.title(), "", 0});
+  if (const auto written = marks.put_all(std::move(stored));
+      !written && !actors::is_outdated(written))
+    throw std::runtime_error{written.error().message};
+}
+
+std::vector<catalog::change>
+rule_service::apply(std::vector<sinks::catalog::change> changes,
+                    attempt& report) {
   // After an interruption the changes of later subjects may lack what they
   // name, and a source must not start before its rules.
   if (report.interrupted || stopping().stop_requested())
-    return;
+    return {};
   catalog_.apply(changes, keep_messages);
   for (const auto& x : changes) {
     if (!x.failure) {
@@ -210,6 +245,7 @@ void rule_service::apply(std::vector<sinks::catalog::change> changes,
         x.before.title()
         + " of the configuration file cannot be created: " + failure.text;
   }
+  return changes;
 }
 
 void rule_service::publish_problems(const attempt& report) {

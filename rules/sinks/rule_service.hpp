@@ -46,8 +46,11 @@ public:
   /// Follows the file as the node starts, and waits until each rule of the file
   /// is in force, however long the cluster takes. The stored version of a rule
   /// stays in force while replacing it would discard waiting messages.
+  /// @param imported  are stored as if over HTTP, each only once in the life of
+  ///                  the cluster.
   /// @returns an error if a new rule or validation cannot be stored at all.
-  base::result<void> start_with_file(std::vector<sinks::definition> all);
+  base::result<void> start_with_file(std::vector<sinks::definition> all,
+                                     std::vector<sinks::definition> imported);
   /// Before the node stops. Whoever waits in here gives up.
   void stop();
 
@@ -68,7 +71,10 @@ private:
   declarations(const std::vector<sinks::definition>& all, subject of);
   std::vector<sinks::catalog::change>
   withdrawals(const std::vector<sinks::definition>& all, subject of) const;
-  void apply(std::vector<sinks::catalog::change> changes, attempt& report);
+  /// @returns the changes with their outcomes, or none after an interruption.
+  std::vector<sinks::catalog::change>
+  apply(std::vector<sinks::catalog::change> changes, attempt& report);
+  void store_imported(subject of, attempt& report);
   void publish_problems(const attempt& report);
 
   base::background_task task_; ///< first, since the catalog has its token
@@ -79,6 +85,8 @@ private:
   // These two belong to the thread.
   bool holds_requests_ = false;
   bool holds_deliveries_ = false;
+  /// Set before the thread is first woken, and constant from then on.
+  std::vector<sinks::definition> imported_;
 
   std::mutex mutex_; ///< guards the next two
   std::vector<sinks::definition> of_file_;

@@ -2,9 +2,11 @@
 
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/shards/shared_state.hpp"
+#include "auth/tenant_name.hpp"
 #include "base/secrets.hpp"
 #include "base/text_file.hpp"
 #include "server/access/account_tables.hpp"
+#include "server/access/tenant_records.hpp"
 #include "server/process/start_wait.hpp"
 #include "server/text/json_fields.hpp"
 
@@ -64,15 +66,39 @@ imported_record imported_rules(std::string_view text) {
                     boost::json::serialize(read.as_written));
 }
 
+imported_record imported_key(std::string_view text) {
+  boost::system::error_code error;
+  const auto parsed = boost::json::parse(text, error);
+  for (const auto* name : {"name", "api_key", "digest", "role"})
+    if (!parsed.is_object() || text_in(parsed.get_object(), name).empty())
+      return std::unexpected{"key has to be followed by a JSON object with "
+                             + std::string{name}};
+  return new_record(api_key_records, text_in(parsed.get_object(), "name"),
+                    std::string{text});
+}
+
+/// The other broker had no share of the storage for these clients.
+imported_record imported_tenant(std::string_view name) {
+  if (!auth::is_tenant_name(name))
+    return std::unexpected{std::string{auth::tenant_name_help}};
+  return new_record(auth::tenant_records, std::string{name},
+                    tenant_config{.storage_percent = "100"}.to_record());
+}
+
 imported_record imported_line(std::string_view line) {
   const auto kind = line.substr(0, line.find(' '));
   line.remove_prefix(std::min(line.size(), kind.size() + 1));
   if (kind == "acl")
     return imported_rules(line);
+  if (kind == "key")
+    return imported_key(line);
+  if (kind == "tenant")
+    return imported_tenant(line);
   if (kind == "user" || kind == "clientid")
     return imported_user(
       kind == "user" ? user_kind::user_name : user_kind::client_id, line);
-  return std::unexpected{"a line has to begin with user, clientid or acl"};
+  return std::unexpected{
+    "a line has to begin with user, clientid or acl, or with key or tenant"};
 }
 
 /// @param use  gets each line but the last, and returns what is wrong with it.
@@ -140,7 +166,8 @@ std::size_t add_imported_records(const std::string& file,
     auto record = imported_line(line);
     if (!record)
       return record.error();
-    if (!line.starts_with("acl") && !std::exchange(requires_login, true))
+    if ((line.starts_with("user") || line.starts_with("clientid"))
+        && !std::exchange(requires_login, true))
       batch.push_back({std::string{login_required_key}, "true", 0});
     if (const auto stored = records.find(record.value().name))
       differing += stored->value == record.value().value ? 0 : 1;
@@ -157,6 +184,17 @@ std::size_t add_imported_records(const std::string& file,
 }
 
 } // namespace
+
+std::optional<std::string> deleted_record(const actors::record_board& records) {
+  return records.revision_of(imports_key) == 0 ? std::nullopt
+                                               : std::optional{std::string{}};
+}
+
+std::uint64_t expected_revision(const actors::text_table& table,
+                                std::string_view name, std::uint64_t revision) {
+  std::uint64_t stored = 0;
+  return revision == 0 && table.find(name, &stored) == "" ? stored : revision;
+}
 
 void add_import_file(const std::string& file, actors::shared_state& node,
                      log_writer& log, start_wait& progress) {

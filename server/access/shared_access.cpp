@@ -3,6 +3,7 @@
 #include "actors/routing/metadata/record_board.hpp"
 #include "server/access/account_tables.hpp"
 #include "server/access/chain_editor.hpp"
+#include "server/access/import_file.hpp"
 
 #include <boost/asio/post.hpp>
 
@@ -34,19 +35,6 @@ void for_each_record(const actors::record_board& records,
           && !use(std::string_view{record.first}.substr(prefix.size()),
                   record.second))
         return;
-}
-
-/// What a deletion writes.
-std::optional<std::string> deleted_record(const actors::record_board& records) {
-  return records.revision_of(imports_key) == 0 ? std::nullopt
-                                               : std::optional{std::string{}};
-}
-
-/// A new record may replace one that stands for a deleted one.
-std::uint64_t expected_revision(const actors::text_table& table,
-                                std::string_view name, std::uint64_t revision) {
-  std::uint64_t stored = 0;
-  return revision == 0 && table.find(name, &stored) == "" ? stored : revision;
 }
 
 std::vector<actors::record_update>

@@ -5,6 +5,7 @@
 #include "base/toml.hpp"
 #include "base/whole_file.hpp"
 #include "cluster/links/setting_list.hpp"
+#include "net/drivers/named_files.hpp"
 #include "server/backup/running_sha256.hpp"
 
 #include <algorithm>
@@ -61,8 +62,9 @@ std::string resolved_setting(std::string_view key, const std::string& text) {
     return text;
   std::string content;
   try {
-    content = base::read_whole_file(text.substr(has_scheme ? scheme.size() : 0),
-                                    1U << 20U);
+    content = base::read_whole_file(
+      net::drivers::resolved_path(text.substr(has_scheme ? scheme.size() : 0)),
+      1U << 20U);
   } catch (const std::filesystem::filesystem_error&) {
     content = text; // It is the key itself, or the back end reports the file.
   }

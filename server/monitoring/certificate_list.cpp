@@ -1,6 +1,7 @@
 #include "server/monitoring/certificate_list.hpp"
 
 #include "net/crl_store.hpp"
+#include "net/drivers/named_files.hpp"
 #include "net/pem_files.hpp"
 #include "net/tls_library.hpp"
 #include "server/access/backend_set.hpp"
@@ -56,9 +57,9 @@ public:
     }
     if (!uses_tls)
       return;
-    read_chain(text_in(options, "certfile"));
+    read_chain(net::drivers::resolved_path(text_in(options, "certfile")));
     if (text_in(options, "verify") != "verify_none")
-      read_cas(text_in(options, "cacertfile"));
+      read_cas(net::drivers::resolved_path(text_in(options, "cacertfile")));
   }
 
 private:

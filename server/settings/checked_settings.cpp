@@ -2,6 +2,8 @@
 
 #include "actors/clients/access/topic_rewrites.hpp"
 #include "auth/address.hpp"
+#include "auth/user_import.hpp"
+#include "net/drivers/named_files.hpp"
 #include "rules/sinks/rule_file.hpp"
 #include "server/access/backend_file.hpp"
 #include "server/backup/schedule_options.hpp"
@@ -30,6 +32,10 @@ checked_settings check_settings(const config::settings& settings,
                                 const access::prepared* accounts) {
   checked_settings checked;
   auto& problems = checked.problems;
+  net::drivers::set_config_file(file);
+  if (const auto& how = settings.auth_users.hashed_with; !how.empty())
+    if (const auto parsed = auth::hashed_with::parse(how); !parsed)
+      problems.push_back("auth.users.hashed_with: " + parsed.error());
   attempt(problems,
           [&] { checked.accounts = access::read(settings, accounts); });
   if (auto backends = backends_of_file(settings.text_with_backends, file))
@@ -64,6 +70,10 @@ checked_settings check_settings(const config::settings& settings,
   attempt(problems, [&] {
     checked.definitions =
       rules::sinks::rules_of_file(settings.text_with_rules, file);
+  });
+  attempt(problems, [&] {
+    checked.imported_definitions =
+      rules::sinks::imported_rules(settings.root_keys.imported_rules_file);
   });
   attempt(problems,
           [&] { add_link_definitions(settings.move, checked.definitions); });

@@ -22,6 +22,7 @@ struct checked_settings {
   std::vector<actors::listener_options> listeners;
   std::shared_ptr<const net::tls_context> https; ///< null without HTTPS
   std::vector<rules::sinks::definition> definitions;
+  std::vector<rules::sinks::definition> imported_definitions;
   /// Null without encryption, and if a key command has yet to provide them.
   std::shared_ptr<const storage::key_ring> keys;
   std::shared_ptr<const schedule_options> backups;

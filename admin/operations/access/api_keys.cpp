@@ -5,6 +5,7 @@
 #include "base/text_file.hpp"
 #include "base/wall_time.hpp"
 #include "config/text.hpp"
+#include "server/access/import_file.hpp"
 #include "server/text/json_fields.hpp"
 #include "server/text/text.hpp"
 
@@ -162,7 +163,7 @@ std::optional<api_key> api_key_from(std::string_view record) {
 
 actors::record_table<api_key> api_key_table(actors::record_board& records) {
   return {
-    records, "api/key/",
+    records, server::api_key_records,
     [](std::string_view, std::string_view text) { return api_key_from(text); },
     &to_record};
 }

@@ -6,6 +6,7 @@
 #include "admin/operations/node_services.hpp"
 #include "admin/operations/operation_table.hpp"
 #include "base/wall_time.hpp"
+#include "server/access/import_file.hpp"
 
 namespace troupe::admin::ops {
 
@@ -81,8 +82,9 @@ operation_result create_key::run(const operation_context& context) const {
   key.creators = by;
   key.created_ms = base::wall_ms();
   const auto secret = fill_in_secret(key);
+  const auto keys = api_key_table(context.node.shared().records);
   const auto stored =
-    api_key_table(context.node.shared().records).put(name, key, 0);
+    keys.put(name, key, server::expected_revision(keys.texts(), name, 0));
   if (actors::is_outdated(stored))
     return base::error{base::error_kind::exists,
                        "there is a key " + in_quotes(name)
@@ -117,19 +119,22 @@ operation_result list_keys::run(const control_context& context) const {
 }
 
 operation_result delete_key::run(const operation_context& context) const {
-  const auto keys = api_key_table(context.node.shared().records);
-  const auto deleted =
-    keys.change(name, [&](std::optional<api_key>& key) -> base::result<void> {
-      // The head office can also delete a key that cannot be read.
-      if (key ? !manages(manager, key->tenant)
-              : !manager.empty() || !keys.contains(name))
-        return no_such_key(name);
-      key.reset();
-      return {};
-    });
-  if (!deleted)
-    return deleted.error();
-  return json::value{{"name", name}, {"deleted", true}};
+  auto& records = context.node.shared().records;
+  const auto keys = api_key_table(records).texts();
+  for (;;) {
+    std::uint64_t revision = 0;
+    const auto text = keys.find(name, &revision).value_or("");
+    // The head office can also delete a key that cannot be read.
+    if (const auto key = api_key_from(text);
+        key ? !manages(manager, key->tenant) : !manager.empty() || text.empty())
+      return no_such_key(name);
+    const auto deleted =
+      keys.put(name, server::deleted_record(records), revision);
+    if (deleted)
+      return json::value{{"name", name}, {"deleted", true}};
+    if (!actors::is_outdated(deleted))
+      return deleted.error();
+  }
 }
 
 std::string delete_key::log_text() const { return log_word(name); }
