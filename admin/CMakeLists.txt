@@ -61,7 +61,9 @@ troupe_batch(troupe_admin api/calls/calls_streams.cpp api/calls/calls_subscripti
   operations/devices/shadows.cpp)
 troupe_batch(troupe_admin api/calls/calls_login.cpp operations/access/login_attempt.cpp
   operations/access/login_directory.cpp operations/access/login_policy.cpp
-  operations/access/tenant_roles.cpp
+  operations/access/tenant_roles.cpp operations/access/group_roles.cpp
+  operations/access/login_provider.cpp operations/access/oidc_claims.cpp
+  api/login_answers.cpp api/calls/calls_oidc.cpp
   api/calls/calls_drain.cpp api/calls/calls_load_rebalance.cpp ctl/ctl_drain.cpp
   operations/cluster/drain.cpp operations/cluster/drain_service.cpp api/calls/calls_backends.cpp
   operations/cluster/repair_steps.cpp

@@ -24,6 +24,7 @@ troupe_cold_batch(troupe_cli import/env_file.cpp import/compose_file.cpp
   import/mosquitto_access.cpp import/mosquitto_rules.cpp ca_files.cpp
   setup/node_argument.cpp setup/cluster_plan.cpp setup/new_folders.cpp
   setup/setup_directory.cpp
+  import/emqx_sso.cpp
   import/emqx_deliveries.cpp import/emqx_rewrites.cpp import/emqx_effects.cpp)
 
 set(version ${CMAKE_CURRENT_BINARY_DIR}/version.cpp)

@@ -19,8 +19,8 @@ inline const auto fields<dashboard> = field_list{
         "for developing the dashboard. The built-in files are served if this "
         "is empty."},
   field{&dashboard::default_mfa, "default_mfa", reload::hot,
-        "With `totp`, every dashboard user needs a code from an authenticator "
-        "app to log in, and enrols at the next login."},
+        "With `totp`, every local and LDAP user needs a code from an "
+        "authenticator app to log in, and enrols at the next login."},
   field{&dashboard::password_expired_time,
         "password_expired_time",
         {0ms, 3'650 * 24h},
@@ -127,5 +127,84 @@ inline const auto fields<dashboard_ldap> = field_list{
         {0, 4'096, "bytes"},
         reload::hot,
         "The name in the server's certificate, if it differs from the host."}};
+
+template <>
+inline constexpr std::string_view about<dashboard_oidc> =
+  "The OpenID Connect provider through which dashboard users log in.";
+
+template <>
+inline const auto fields<dashboard_oidc> = field_list{
+  field{&dashboard_oidc::enable, "enable", reload::hot,
+        "Whether dashboard users can log in through the provider. Local users "
+        "can log in in either case."},
+  field{&dashboard_oidc::issuer,
+        "issuer",
+        {0, 4'096, "bytes"},
+        reload::hot,
+        "The provider's URL, exactly as in its tokens. With another issuer, "
+        "all its users become other persons."},
+  field{&dashboard_oidc::clientid,
+        "clientid",
+        {0, 4'096, "bytes"},
+        reload::hot,
+        "The ID of the client that is registered at the provider."},
+  secret(field{&dashboard_oidc::secret,
+               "secret",
+               {0, 4'096, "bytes"},
+               reload::hot,
+               "The client's secret, or `file://PATH` for the content of a "
+               "file. It is empty for a public client."}),
+  field{&dashboard_oidc::dashboard_addr,
+        "dashboard_addr",
+        {0, 4'096, "bytes"},
+        reload::hot,
+        "The URL at which browsers open the dashboard. The client's redirect "
+        "URI is this URL followed by `/api/v5/sso/oidc/callback`."},
+  field{&dashboard_oidc::scopes, "scopes", reload::hot,
+        "The scopes to request. `openid` is always requested."},
+  field{
+    &dashboard_oidc::name_var,
+    "name_var",
+    {1, 256, "bytes"},
+    reload::hot,
+    "The readable name of a user, in which `${CLAIM}` stands for a claim. If "
+    "that is missing, `email` or `sub` is shown. The name gives no rights."},
+  field{&dashboard_oidc::roles_claim,
+        "roles_claim",
+        {1, 256, "bytes"},
+        reload::hot,
+        "The claim with the user's groups or roles, in the ID token or else "
+        "from the UserInfo endpoint. Dots lead into objects, as in "
+        "`realm_access.roles`."},
+  field{&dashboard_oidc::roles, "roles", reload::hot,
+        "Entries `ROLE=VALUE` for values of roles_claim, or `ROLE=*` for all "
+        "users. The first one that matches gives the role, and a user without "
+        "a role is refused."},
+  field{&dashboard_oidc::preferred_auth_methods, "preferred_auth_methods",
+        reload::hot,
+        "How the secret is sent. The first method that the provider lists is "
+        "used."},
+  field{&dashboard_oidc::request_timeout,
+        "request_timeout",
+        {1ms, 1min},
+        reload::hot,
+        "How long the provider may take to begin a login, and to finish it."},
+  field{&dashboard_oidc::tls_verify, "ssl.verify", reload::hot,
+        "Whether the server's certificate and its name are verified."},
+  field{&dashboard_oidc::cacertfile,
+        "ssl.cacertfile",
+        {0, 4'096, "bytes"},
+        reload::hot,
+        "PEM file of the CAs to trust instead of the system's."},
+  field{&dashboard_oidc::certfile,
+        "ssl.certfile",
+        {0, 4'096, "bytes"},
+        reload::hot,
+        "PEM file of the certificate to present to the server."},
+  field{&dashboard_oidc::keyfile,
+        "ssl.keyfile",
+        {0, 4'096, "bytes"},
+        reload::hot,
+        "PEM file of that certificate's key."}};
 
 } // namespace troupe::config

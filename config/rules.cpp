@@ -208,6 +208,8 @@ void checker::forgotten_enable() {
                 "slow subscribers are not recorded");
   expect_enable("dashboard.sso.ldap.enable", {"dashboard.sso.ldap."},
                 "LDAP users cannot log in");
+  expect_enable("dashboard.sso.oidc.enable", {"dashboard.sso.oidc."},
+                "single sign-on is off");
 }
 
 void checker::node_name() {

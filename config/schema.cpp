@@ -414,6 +414,8 @@ schema_data make_schema() {
                  [](auto& s, name) -> auto& { return s.dashboard; });
   add<dashboard_ldap>(all, "dashboard.sso.ldap",
                       [](auto& s, name) -> auto& { return s.dashboard_ldap; });
+  add<dashboard_oidc>(all, "dashboard.sso.oidc",
+                      [](auto& s, name) -> auto& { return s.dashboard_oidc; });
   set_locks(all.settings);
   return all;
 }

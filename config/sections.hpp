@@ -568,6 +568,26 @@ struct dashboard_ldap {
   std::string server_name;
 };
 
+/// `[dashboard.sso.oidc]`
+struct dashboard_oidc {
+  bool enable = false;
+  std::string issuer;
+  std::string clientid;
+  std::string secret;
+  std::string dashboard_addr;
+  text_list scopes{{"openid", "profile"}};
+  std::string name_var = "${preferred_username}";
+  std::string roles_claim = "groups";
+  text_list roles;
+  text_list preferred_auth_methods{
+    {"client_secret_basic", "client_secret_post"}};
+  milliseconds request_timeout = 5s;
+  server_verify tls_verify = server_verify::verify_peer;
+  std::string cacertfile;
+  std::string certfile;
+  std::string keyfile;
+};
+
 /// All of it. The member `root_keys` holds the keys outside any section.
 struct settings {
   struct top_level {
@@ -614,6 +634,7 @@ struct settings {
   config::ctl ctl;
   config::dashboard dashboard;
   config::dashboard_ldap dashboard_ldap; ///< `[dashboard.sso.ldap]`
+  config::dashboard_oidc dashboard_oidc; ///< `[dashboard.sso.oidc]`
 
   /// The whole file, if it has sections of `rule_sections`: what these may hold
   /// depends on the type of a connector, and is checked by who knows that.

@@ -23,6 +23,7 @@ troupe_batch(troupe_server access/shared_bans.cpp monitoring/cluster_rules.cpp
   access/backend_set.cpp access/chain_editor.cpp access/chain_plan.cpp
   monitoring/backend_monitoring.cpp access/tenant_records.cpp monitoring/disk_alarms.cpp monitoring/member_alarm.cpp
   monitoring/tenant_metrics.cpp process/space_wait.cpp access/attribute_initializer.cpp
+  monitoring/login_metrics.cpp
   monitoring/group_metrics.cpp monitoring/group_watch.cpp monitoring/emqx_metrics.cpp
   monitoring/alarm_history.cpp monitoring/certificate_list.cpp settings/crl_refresher.cpp
   settings/key_command.cpp)

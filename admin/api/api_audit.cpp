@@ -131,7 +131,10 @@ std::string caller_name(const api_caller& x) {
   return x.as == api_caller::kind::nobody
            ? std::string{"somebody"}
            : (x.as == api_caller::kind::key ? "key " : "user ")
-               + server::one_word(x.name);
+               + server::one_word(x.name)
+               + (x.display_name.empty()
+                    ? ""
+                    : " (" + server::one_word(x.display_name) + ')');
 }
 
 api_result run_audited(api_server& api, const api_router& router,

@@ -154,6 +154,14 @@ api_callers::permission api_callers::check_token(std::string_view token,
   permission found{{api_caller::kind::person, user->name, user->role,
                     user->sees_payloads(), user->tenant,
                     remaining && remaining->count() <= 0, persons_of(*user)}};
+  found.who.display_name = user->display_name;
+  // A provider often takes its users from the directory, and the two accounts
+  // of one human must not approve each other's jobs.
+  if (user->backend == user_backend::oidc)
+    if (const auto twin = std::string{person::directory_prefix}
+                          + base::lower_case(user->display_name);
+        policy.directory || person_table(*records_).contains(twin))
+      found.who.persons.push_back("user " + twin);
   if (found.who.password_expired && !call.allows_expired_password)
     found.refusal = password_expired_refusal();
   return found;

@@ -19,6 +19,7 @@ enum class api_pool : std::uint8_t {
   probes,  ///< tests that wait for another server
   logins,  ///< the default for other methods without a login
   directory_logins,
+  provider_logins,
 };
 
 /// What the audit log records of a change. Refusals, logins and reads of

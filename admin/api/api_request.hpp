@@ -36,6 +36,7 @@ struct api_caller {
   devices::person_list persons{}; ///< for the approval of jobs
   /// A caller without credentials who gets no names on the pages of metrics.
   bool is_kept_from_names = false;
+  std::string display_name{}; ///< see `person::display_name`
 };
 
 struct api_request {

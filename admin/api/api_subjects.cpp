@@ -120,6 +120,7 @@ std::span<const api_subject> api_subjects() {
     {"Previews", preview_calls(), monitoring},
     {"Traces", trace_calls(), monitoring},
     {"Logins", login_calls()},
+    {"OpenID Connect", oidc_calls(), unredacted(route_scope::system)},
     {"Dashboard users", people_calls()},
     {"Audit", audit_calls(), {route_scope::audit}},
     {"This document", document_calls()},

@@ -37,6 +37,8 @@ worker_pool& api_workers::pool_for(const api_call& route) {
     return logins_;
   case api_pool::directory_logins:
     return directory_logins_;
+  case api_pool::provider_logins:
+    return provider_logins_;
   case api_pool::changes:
   case api_pool::unset:
     break;
@@ -60,8 +62,9 @@ base::result<void> api_workers::submit_download(std::function<void()> task) {
 }
 
 void api_workers::join() {
-  for (auto* pool : {&lookups_, &lists_, &exports_, &changes_, &uploads_,
-                     &downloads_, &probes_, &logins_, &directory_logins_})
+  for (auto* pool :
+       {&lookups_, &lists_, &exports_, &changes_, &uploads_, &downloads_,
+        &probes_, &logins_, &directory_logins_, &provider_logins_})
     pool->join();
 }
 

@@ -37,6 +37,8 @@ private:
   worker_pool logins_{2, 64};
   /// LDAP logins. A directory that hangs must not keep local users out.
   worker_pool directory_logins_{4, 64};
+  /// Logins through the OpenID provider, which may hang too.
+  worker_pool provider_logins_{16, 64};
 };
 
 } // namespace troupe::admin

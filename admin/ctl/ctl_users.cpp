@@ -34,13 +34,15 @@ std::string print_created_user(const json::value& answer) {
 }
 
 std::string print_users(const json::value& answer) {
-  server::table rows({"user", "role", "note", "scopes", "mfa", "counts as"});
+  server::table rows(
+    {"user", "role", "note", "scopes", "mfa", "counts as", "display name"});
   for (const auto& one : answer.as_array()) {
     const auto& x = one.as_object();
     rows.add({server::text_in(x, "username"), server::text_in(x, "role"),
               server::text_in(x, "description"),
               x.contains("scopes") ? "payloads" : "", server::text_in(x, "mfa"),
-              server::text_in(x, "counts_as")});
+              server::text_in(x, "counts_as"),
+              server::text_in(x, "display_name")});
   }
   return rows.text();
 }

@@ -120,6 +120,26 @@ std::optional<std::string> from_base64url(std::string_view text) {
   return base::from_base64(standard, base::base64::unpadded);
 }
 
+std::string to_base64url(std::string_view bytes) {
+  auto text = base::to_base64(bytes, base::base64::unpadded);
+  std::ranges::replace(text, '+', '-');
+  std::ranges::replace(text, '/', '_');
+  return text;
+}
+
+std::string_view time_fault(const json::object& claims, std::int64_t now_ms) {
+  account unused;
+  return read_validity(claims, now_ms, unused);
+}
+
+json::object jwt_token::claims() const {
+  const token_part part{payload};
+  // A plain copy would share the memory of the part.
+  return part.fields() != nullptr
+           ? json::object(*part.fields(), json::storage_ptr{})
+           : json::object{};
+}
+
 std::optional<jwt_token> jwt_token::parse(std::string_view text) {
   const auto first = text.find('.');
   if (first > token_header_max)

@@ -17,6 +17,11 @@ inline constexpr std::size_t token_bytes_max = 32'768;
 
 /// The base64url encoding without padding, which it tolerates.
 std::optional<std::string> from_base64url(std::string_view text);
+std::string to_base64url(std::string_view bytes);
+
+/// Checks `nbf` and `exp`, if present. @returns the fault, or an empty text.
+std::string_view time_fault(const boost::json::object& claims,
+                            std::int64_t now_ms);
 
 /// A token whose signature is not verified yet. It borrows the token's text.
 struct jwt_token {
@@ -30,6 +35,8 @@ struct jwt_token {
   /// @returns nothing if the text is not a token, or if its header is too large
   ///          or demands an extension.
   static std::optional<jwt_token> parse(std::string_view text);
+  /// Empty if the payload is not a JSON object.
+  boost::json::object claims() const;
 };
 
 /// Decides about a token with a valid signature. Immutable and thread-safe.

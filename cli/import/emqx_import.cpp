@@ -12,6 +12,7 @@
 #include "cli/import/emqx_exhooks.hpp"
 #include "cli/import/emqx_rewrites.hpp"
 #include "cli/import/emqx_rules.hpp"
+#include "cli/import/emqx_sso.hpp"
 #include "cli/import/emqx_tables.hpp"
 #include "cli/import/emqx_values.hpp"
 #include "cli/import/emqx_variables.hpp"
@@ -148,6 +149,7 @@ public:
                 if_refused::omit);
       carry_monitoring();
       carry_lifetimes();
+      import_emqx_sso(into_, from_, conf_);
     }
     import_emqx_authentication(into_, from_, conf_, listeners, users_);
     import_emqx_authorization(into_, from_, has_settings ? &conf_ : nullptr,

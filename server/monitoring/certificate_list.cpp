@@ -145,6 +145,12 @@ void certificate_list::read_settings(const config::settings& settings,
     if (ldap.tls_verify == config::server_verify::verify_peer)
       reader.read_cas(ldap.cacertfile);
   }
+  if (const auto& oidc = settings.dashboard_oidc; oidc.enable) {
+    certificate_reader reader{"dashboard.sso.oidc", of_settings_};
+    reader.read_chain(oidc.certfile);
+    if (oidc.tls_verify == config::server_verify::verify_peer)
+      reader.read_cas(oidc.cacertfile);
+  }
   if (const auto& s3 = settings.backup_s3; s3.url.starts_with("https://")) {
     certificate_reader reader{"backup.s3", of_settings_};
     reader.read_chain(s3.certfile);

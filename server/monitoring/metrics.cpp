@@ -8,6 +8,7 @@
 #include "server/membership/placement_checks.hpp"
 #include "server/monitoring/backend_monitoring.hpp"
 #include "server/monitoring/group_metrics.hpp"
+#include "server/monitoring/login_metrics.hpp"
 #include "server/monitoring/rule_metrics.hpp"
 #include "server/monitoring/site_monitoring.hpp"
 #include "server/monitoring/tenant_metrics.hpp"
@@ -659,6 +660,7 @@ const std::vector<metric>& all_metrics() {
     add_group_metrics(all.rows);
     add_rule_metrics(all.rows);
     add_backend_metrics(all.rows);
+    add_login_metrics(all.rows);
     add_tenant_metrics(all.rows);
     add_device_metrics(all.rows);
     add_process(all);

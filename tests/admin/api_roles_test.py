@@ -37,7 +37,7 @@ ALLOWED = {
                            "audit", "people"},
 }
 #: The only routes besides GET that need no right to change, publish or consume.
-SESSION_ROUTES = {"/login", "/sso/login/ldap", "/logout"}
+SESSION_ROUTES = {"/login", "/sso/login/ldap", "/sso/login/oidc", "/sso/oidc/finish", "/logout"}
 
 
 class Request(NamedTuple):

@@ -45,7 +45,7 @@ SAMPLES: dict[str, Any] = {
 UNTRIED = ("crl.urls", "ocsp.responder_url", "ssl_options.national")
 #: The sections with hot settings that stay in the file although they name no file.
 KEPT = {"https.ssl_options": "lockout", "dashboard.sso.ldap": "lockout", "backup.s3": "secret",
-        "move": "secret", "devices.renewal": "secret"}
+        "dashboard.sso.oidc": "lockout", "move": "secret", "devices.renewal": "secret"}
 
 
 def other_value(row: dict[str, Any]) -> Any:

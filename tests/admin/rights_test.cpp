@@ -113,8 +113,8 @@ BOOST_AUTO_TEST_CASE(totp_accepts_neighbouring_steps_that_are_not_used_up) {
 }
 
 BOOST_AUTO_TEST_CASE(a_group_matches_in_any_case_and_with_any_optional_spaces) {
-  const auto roles =
-    group_roles::parse({R"(administrator=CN=Ops\, Night , DC=x)"});
+  const auto roles = group_roles::parse(
+    {R"(administrator=CN=Ops\, Night , DC=x)"}, group_roles::naming::dn);
   BOOST_TEST_REQUIRE(static_cast<bool>(roles));
   BOOST_TEST(roles->role_of({R"(cn=ops\, night,dc=x)"}).has_value());
   for (const auto* other :

@@ -221,8 +221,12 @@ system anybody directory_logins redacted lenient
   POST /sso/login/ldap
 system anybody logins redacted lenient
   POST /login
+system anybody lookups lenient
+  GET /sso/oidc/callback
 system anybody lookups redacted lenient
   GET /sso/running
+system anybody provider_logins
+  POST /sso/login/oidc POST /sso/oidc/finish
 system change changes redacted
   PUT /configs/{section} PUT /mqtt/topic_rewrite
   DELETE /mt/ns/{ns}
@@ -265,9 +269,9 @@ std::string policy_text(const api_call& call) {
          + word_for(call.access,
                     {" anybody", " authenticated", " read", " payloads",
                      " publish", " consume", " change", " people", " audit"})
-         + word_for(call.pool,
-                    {" unset", " lookups", " lists", " exports", " changes",
-                     " uploads", " probes", " logins", " directory_logins"})
+         + word_for(call.pool, {" unset", " lookups", " lists", " exports",
+                                " changes", " uploads", " probes", " logins",
+                                " directory_logins", " provider_logins"})
          + word_for(call.audit,
                     {" unset", "", " audit_without_data", " unaudited"})
          + word_for(call.redaction, {" unset", " redacted", ""})

@@ -54,7 +54,10 @@ EXEMPT = {
     "It needs another broker, and each request covers one page of that broker's rows.": (
         "ctl move check", "ctl move retained"),
     "It needs an LDAP server, and otherwise does the work of POST /login.": (
-        "POST /api/v5/sso/login/ldap",)}
+        "POST /api/v5/sso/login/ldap",),
+    "It needs an OpenID provider, and otherwise does the work of POST /login.": (
+        "POST /api/v5/sso/login/oidc", "GET /api/v5/sso/oidc/callback",
+        "POST /api/v5/sso/oidc/finish")}
 
 
 def growth(small: Cost, large: Cost) -> dict[str, str]:

@@ -39,6 +39,7 @@ class ForgottenEnable(unittest.TestCase):
                 ("auth.certificate", "user_must_exist = true"),
                 ("flapping_detect", "max_count = 5"),
                 ("slow_subs", 'threshold = "1s"'),
+                ("dashboard.sso.oidc", 'clientid = "troupe"'),
                 ("dashboard.sso.ldap", 'server = "127.0.0.1:389"')):
             with self.subTest(f"{section} {setting}"):
                 warning, = self.check(f"[{section}]\n{setting}\n")

@@ -1,20 +1,17 @@
 // Logins of dashboard users, and changes of their own passwords.
 
-#include "admin/api/api_audit.hpp"
 #include "admin/api/api_callers.hpp"
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
+#include "admin/api/login_answers.hpp"
 #include "admin/operations/access/api_keys.hpp"
 #include "admin/operations/access/login_attempt.hpp"
-#include "admin/operations/access/totp.hpp"
 #include "admin/operations/access/users.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_services.hpp"
-#include "base/version.hpp"
 #include "base/wall_time.hpp"
 #include "server/broker.hpp"
 #include "server/text/json_fields.hpp"
-#include "server/text/text.hpp"
 
 #include <boost/json.hpp>
 
@@ -26,152 +23,6 @@ namespace json = boost::json;
 
 namespace {
 namespace login_routes {
-
-using reason = login_refusal::kind;
-
-login_policy policy_in_force(api_server& api) {
-  return api.runner().services().logins.get();
-}
-
-json::value tenant_value(const std::string& tenant) {
-  return tenant.empty() ? json::value(nullptr) : json::value(tenant);
-}
-
-void audit_login(api_server& api, const api_request& request, api_caller who,
-                 audit_kind kind, unsigned status, std::string detail = {}) {
-  auto event = audit_event_of(kind, request, request.path);
-  who.name = server::shortened(who.name, person::directory_prefix.size()
-                                           + person::name_max);
-  event.who = caller_name(who);
-  event.tenant = who.tenant;
-  event.status = status;
-  event.detail = std::move(detail);
-  api.audit().note(std::move(event));
-}
-
-api_result locked(const login_limits::lock& lock) {
-  const auto seconds = lock.remaining.count();
-  auto refusal = api_result::failure(
-    429, "TOO_MANY_REQUESTS",
-    std::string{"too many wrong passwords or codes "}
-      + (lock.of_address ? "from this address" : "for this user name")
-      + ": try again in " + std::to_string((seconds + 59) / 60)
-      + " minutes, or have an administrator run troupe ctl user unlock");
-  refusal.headers.emplace_back("Retry-After", std::to_string(seconds));
-  return refusal;
-}
-
-api_result code_refused(std::string_view error, std::string_view message) {
-  auto refusal = api_result::failure(401, "BAD_MFA_TOKEN", message);
-  auto& fields = refusal.body->as_object();
-  fields["error"] = error;
-  fields["mechanism"] = "totp";
-  return refusal;
-}
-
-api_result code_missing(const std::string& name, const std::string& secret) {
-  auto refusal = code_refused(
-    "missing_mfa_token",
-    secret.empty()
-      ? "repeat the login with the code of your authenticator app in mfa_token"
-      : "add the secret to an authenticator app, and repeat the login with its "
-        "code in mfa_token");
-  if (!secret.empty()) {
-    auto& fields = refusal.body->as_object();
-    fields["secret"] = totp::to_base32(secret);
-    fields["uri"] = totp::enrolment_uri(name, secret);
-  }
-  return refusal;
-}
-
-/// Audits and logs a refusal, and returns its answer.
-/// @param if_wrong  the answer to a wrong password
-api_result refuse(api_server& api, const api_request& request,
-                  const std::string& name, const login_refusal& refusal,
-                  api_result if_wrong) {
-  const auto warn = [&](const std::string& why) {
-    const auto line = "a dashboard login failed " + why + " for "
-                      + server::printable(server::shortened(name, 64))
-                      + " from " + request.from;
-    api.on_control(
-      [&](server::broker& broker) { broker.log().warning("login", line); });
-  };
-  auto answer = std::move(if_wrong);
-  auto kind = audit_kind::login_failed;
-  std::string detail;
-  switch (refusal.why) {
-  case reason::wrong_password:
-    detail = "wrong name or password";
-    warn("with a wrong password");
-    break;
-  case reason::locked:
-    detail = "locked";
-    answer = locked(refusal.lock);
-    break;
-  case reason::code_missing:
-    kind = audit_kind::login;
-    detail = refusal.new_secret.empty() ? "asked for a TOTP code"
-                                        : "began to enrol for TOTP";
-    answer = code_missing(name, refusal.new_secret);
-    break;
-  case reason::wrong_code:
-    detail = "wrong or used TOTP code";
-    warn("with a wrong TOTP code");
-    answer = code_refused("bad_mfa_token",
-                          "the code is wrong or was used already; enter the "
-                          "next code that your authenticator app shows");
-    break;
-  case reason::directory_failed:
-    // Anybody can send a login, so only the log describes the directory.
-    detail = "the LDAP directory failed";
-    api.runner().log_error("login", "the LDAP directory failed a dashboard "
-                                    "login: "
-                                      + refusal.error.message);
-    answer = api_result::failure(
-      503, "SERVICE_UNAVAILABLE",
-      "the LDAP directory cannot check your password now, and the broker's log "
-      "says why; try again later, or log in as a local user");
-    break;
-  case reason::other:
-    detail = refusal.error.message;
-    answer = to_api(refusal.error);
-    break;
-  }
-  audit_login(api, request, {api_caller::kind::person, name}, kind,
-              answer.status, std::move(detail));
-  return answer;
-}
-
-api_result admit(api_server& api, const api_request& request,
-                 const login_policy& policy, const person& user) {
-  const auto now_ms = base::wall_ms();
-  const auto token = api.tokens().make(user, now_ms, policy.token_lifetime);
-  if (token.empty())
-    return api_result::failure(503, "SERVICE_UNAVAILABLE",
-                               "the cluster has no quorum; try again when a "
-                               "majority of the nodes is available");
-  const auto role = role_text(user.role, user.tenant);
-  json::object answer{
-    {"token", token},
-    {"username", user.name},
-    {"backend", backend_name(user)},
-    {"role", role},
-    {"namespace", tenant_value(user.tenant)},
-    {"payloads", user.sees_payloads()},
-    {"version", TROUPE_VERSION},
-    {"license", json::object{{"edition", "opensource"}}},
-    {"expires_in", policy.token_lifetime / std::chrono::seconds{1}}};
-  const auto remaining = policy.password_expires_in(user, now_ms);
-  if (remaining)
-    answer["password_expire_in_seconds"] = remaining->count();
-  audit_login(
-    api, request,
-    {.as = api_caller::kind::person, .name = user.name, .tenant = user.tenant},
-    audit_kind::login, 200,
-    "as " + role + (user.totp.is_enrolled() ? ", with a TOTP code" : "")
-      + (remaining && remaining->count() <= 0 ? ", password expired" : ""));
-  return json::value(std::move(answer));
-}
 
 api_result attempt_login(api_server& api, const api_request& request,
                          bool asks_directory) {
@@ -187,15 +38,9 @@ api_result attempt_login(api_server& api, const api_request& request,
                         request.from};
   const auto result = asks_directory ? attempt.with_directory(password, code)
                                      : attempt.with_password(password, code);
-  if (const auto* user = std::get_if<person>(&result))
-    return admit(api, request, policy, *user);
-  return refuse(
-    api, request, attempt.name(), std::get<login_refusal>(result),
-    api_result::failure(401, "BAD_USERNAME_OR_PWD",
-                        asks_directory
-                          ? "the user name or the password is wrong"
-                          : "the user name or the password is wrong; troupe "
-                            "ctl user create creates a dashboard user"));
+  return answer_login(api, request,
+                      asks_directory ? user_backend::ldap : user_backend::local,
+                      {api_caller::kind::person, attempt.name()}, result);
 }
 
 std::optional<api_result> log_user_in(api_server& api, api_request& request) {
@@ -236,6 +81,8 @@ api_result list_running(api_server& api, const api_request&) {
   json::array backends;
   if (policy_in_force(api).directory)
     backends.emplace_back("ldap");
+  if (policy_in_force(api).provider)
+    backends.emplace_back("oidc");
   return json::value(std::move(backends));
 }
 
@@ -252,14 +99,17 @@ key_scopes scopes_of_key(api_server& api, const std::string& name) {
 api_result show_caller(api_server& api, const api_request& request) {
   const auto& who = request.who;
   const bool is_key = who.as == api_caller::kind::key;
-  json::object caller{{"kind", is_key ? "key"
-                               : who.as == api_caller::kind::person
-                                 ? "user"
-                                 : "anonymous"},
-                      {"name", who.name},
-                      {"role", role_text(who.role, who.tenant)},
-                      {"namespace", tenant_value(who.tenant)},
-                      {"payloads", who.sees_payloads}};
+  json::object caller{
+    {"kind", is_key                               ? "key"
+             : who.as == api_caller::kind::person ? "user"
+                                                  : "anonymous"},
+    {"name", who.name},
+    {"role", role_text(who.role, who.tenant)},
+    {"namespace",
+     who.tenant.empty() ? json::value(nullptr) : json::value(who.tenant)},
+    {"payloads", who.sees_payloads}};
+  if (!who.display_name.empty())
+    caller["display_name"] = who.display_name;
   if (const auto scopes = is_key ? scopes_of_key(api, who.name) : std::nullopt)
     caller["scopes"] = json::array(scopes->begin(), scopes->end());
   return json::value(std::move(caller));
@@ -273,8 +123,8 @@ api_result change_password(api_server& api, const api_request& request) {
   const auto target = ops::find_user(api.node(), name);
   if (!caller.tenant.empty() && (!target || target->tenant != caller.tenant))
     return to_api(ops::no_such_user(name));
-  if (target && target->from_directory)
-    return to_api(ops::managed_by_directory());
+  if (target && target->backend != user_backend::local)
+    return to_api(ops::managed_by_backend(*target));
   const auto& body = request.body.as_object();
   const auto old_password = server::text_in(body, "old_pwd");
   const auto next_password = server::text_in(body, "new_pwd");
@@ -283,9 +133,10 @@ api_result change_password(api_server& api, const api_request& request) {
     login_attempt{api.node(), policy, name, request.from}.confirm_password(
       old_password);
   if (const auto* refusal = std::get_if<login_refusal>(&checked))
-    return refuse(api, request, name, *refusal,
-                  api_result::failure(400, "ERROR_PWD_NOT_MATCH",
-                                      "the old password is wrong"));
+    return refuse_login(api, request, {api_caller::kind::person, name},
+                        *refusal,
+                        api_result::failure(400, "ERROR_PWD_NOT_MATCH",
+                                            "the old password is wrong"));
   const auto stored = ops::change_user(
     api.node(), name, caller.tenant, [&](person& user) -> base::result<void> {
       if (user.version != std::get<person>(checked).version)
@@ -304,20 +155,15 @@ api_result change_password(api_server& api, const api_request& request) {
   return answer;
 }
 
-constexpr api_field role =
-  text("role", "The caller's role; ns:NAME::ROLE for a tenant's").must();
-constexpr api_field tenant =
-  text("namespace", "The tenant to which the role is limited").or_null();
-constexpr api_field sees_payloads =
-  boolean("payloads", "Whether the caller may see payloads").must();
 constexpr api_field caller_fields[] = {
   text("kind", "How the caller was authenticated")
     .one_of("key|user|anonymous")
     .must(),
   text("name", "The name of the key or the user").must(),
-  role,
-  tenant,
-  sees_payloads,
+  display_name_field,
+  caller_role_field,
+  caller_tenant_field,
+  caller_payloads_field,
   text("scopes", "The scopes of a key that lists any").many(),
 };
 constexpr api_field login_fields[] = {
@@ -327,20 +173,6 @@ constexpr api_field login_fields[] = {
   text("backend", "Ignored").outdated(),
 };
 constexpr api_field credentials = object(login_fields);
-constexpr api_field token_fields[] = {
-  text("token", "For the header Authorization: Bearer").must(),
-  text("username", "The user's name; that of an LDAP user begins with ldap:"),
-  text("backend", "Where the password was checked").one_of("local|ldap"),
-  role,
-  tenant,
-  sees_payloads,
-  text("version", "The version of Troupe"),
-  any("license", "Present for compatibility with EMQX"),
-  integer("expires_in", "Seconds"),
-  integer("password_expire_in_seconds",
-          "Present if the password expires. At 0 or less, the token only "
-          "allows changing the password"),
-};
 constexpr api_field logout_fields[] = {text("username", "Name")};
 constexpr api_field logout = object(logout_fields);
 constexpr api_field password_fields[] = {
@@ -348,19 +180,16 @@ constexpr api_field password_fields[] = {
   text("new_pwd", "A password of at least 8 bytes").must()};
 constexpr api_field new_password = object(password_fields);
 
-constexpr api_outcome got_token{
-  200, "A token, which expires after dashboard.token_expired_time",
-  object(token_fields)};
 constexpr api_outcome not_authenticated{
   401, "The name or the password is wrong. With the code BAD_MFA_TOKEN, "
        "mfa_token is missing or wrong; a user who has yet to enrol also gets "
        "the fields secret and uri"};
 constexpr api_outcome logins_locked{
   429, "Logins are locked after too many wrong passwords or codes"};
-constexpr api_outcome logged_in[] = {got_token, not_authenticated,
+constexpr api_outcome logged_in[] = {got_login_token, not_authenticated,
                                      logins_locked};
 constexpr api_outcome logged_in_through_ldap[] = {
-  got_token,
+  got_login_token,
   not_authenticated,
   {403, "None of the user's groups has a role"},
   {404, "LDAP logins are off"},

@@ -6,6 +6,7 @@
 #include "admin/api/all_nodes.hpp"
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
+#include "admin/api/login_answers.hpp"
 #include "admin/operations/access/users.hpp"
 #include "admin/operations/errors.hpp"
 #include "server/text/json_fields.hpp"
@@ -38,7 +39,9 @@ constexpr api_field user_fields[] = {
     .many(),
   text("confirmation_code", "Only for the caller's own user, if it has "
                             "counts_as and has changed its password"),
-  text("backend", "Where the password is checked").one_of("local|ldap"),
+  text("backend", "Where the password is checked").one_of("local|ldap|oidc"),
+  display_name_field,
+  text("subject", "The claim sub of an OpenID Connect user"),
   text("mfa", "Whether the user has enrolled for TOTP, or is required to")
     .one_of("none|pending|totp")};
 constexpr api_field new_fields[] = {
@@ -96,9 +99,9 @@ api_result change_one(api_server& api, const api_request& request) {
   const auto& body = request.body.as_object();
   const auto& manager = request.who.tenant;
   const auto apply = [&](person& user) -> base::result<void> {
-    if (user.from_directory
+    if (user.backend != user_backend::local
         && (body.contains("role") || body.contains("password")))
-      return ops::managed_by_directory();
+      return ops::managed_by_backend(user);
     if (body.contains("role")) {
       const auto granted = ops::grant_user_role(
         api.node(), server::text_in(body, "role"), manager);

@@ -16,6 +16,7 @@ import { mayOpen, pageAt } from "./rights";
 import { route } from "./route";
 import { begin, end, session } from "./session";
 import { apply, language, loadTexts } from "./settings";
+import { resumeSso } from "./sso";
 import { t, type TextKey } from "./texts";
 
 const brokerPages = () => import("./pages/pages");
@@ -124,4 +125,5 @@ loadTexts(language.get(), "first").then(() => {
   document.body.replaceChildren();
   render(<App />, document.body);
 }, () => document.body.append("The page could not be loaded. Reload it. 页面加载失败，请刷新。"));
-if (session.get() === undefined) void look();
+if (route.get().page === "sso") void resumeSso();
+else if (session.get() === undefined) void look();

@@ -1,6 +1,7 @@
 // Who is logged in. The token is shared by the tabs of this browser and goes out as a
 // header only, so an address that somebody copies is worth nothing without it.
 
+import type { Reply } from "./replies";
 import { store } from "./store";
 
 export interface Session {
@@ -8,6 +9,8 @@ export interface Session {
    * machine read. */
   proof: string;
   name: string;
+  /** The readable name of a user who has come through single sign-on. */
+  displayName?: string;
   /** Without the prefix that names a tenant. */
   role: string;
   /** The tenant to which the role is limited. */
@@ -76,6 +79,17 @@ export function end(): void {
 export function splitRole(text: string): Pick<Session, "role" | "tenant"> {
   const parts = /^ns:(.+)::(\w+)$/.exec(text);
   return { role: parts?.[2] ?? text, tenant: parts?.[1] };
+}
+
+/** The session for the answer to a login. */
+export function sessionOf(answer: Reply<"POST /login">): Session {
+  const seconds = answer.password_expire_in_seconds;
+  return {
+    proof: `Bearer ${answer.token}`, name: answer.username ?? "", displayName: answer.display_name, ...splitRole(answer.role),
+    payloads: answer.payloads, local: answer.backend === "local",
+    expiresAt: answer.expires_in && Date.now() + answer.expires_in * 1000,
+    ...(seconds === undefined ? {} : { passwordExpiresAt: Date.now() + seconds * 1000, passwordExpired: seconds <= 0 }),
+  };
 }
 
 /** Undefined for the head office. */

@@ -3,6 +3,7 @@
 #include "actors/node.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "admin/operations/access/login_directory.hpp"
+#include "admin/operations/access/login_provider.hpp"
 #include "admin/operations/access/tenant_roles.hpp"
 #include "admin/operations/access/totp.hpp"
 #include "admin/operations/access/users.hpp"
@@ -39,7 +40,7 @@ bool is_local_password(const std::optional<person>& user,
     set_password(nobody, "nobody has this password");
     return nobody;
   }();
-  const bool is_local = user && !user->from_directory;
+  const bool is_local = user && user->backend == user_backend::local;
   const std::lock_guard lock(one_at_a_time);
   return has_password(is_local ? *user : placeholder, password) && is_local;
 }
@@ -56,19 +57,12 @@ base::result<person> change_checked_user(actors::node& node,
     });
 }
 
-base::result<void>
-check_directory_role(actors::node& node,
-                     const std::optional<scoped_role>& role) {
-  if (!role)
+base::result<scoped_role> role_of_verdict(const directory_verdict& verdict) {
+  if (!verdict.role)
     return base::error{base::error_kind::forbidden,
                        "none of your groups has a role; ask an administrator "
                        "to check dashboard.sso.ldap.roles"};
-  if (!tenant_exists(node.shared().records, role->tenant))
-    return base::error{base::error_kind::forbidden,
-                       "your groups give you a role in the tenant "
-                         + ops::in_quotes(role->tenant)
-                         + ", which does not exist"};
-  return {};
+  return *verdict.role;
 }
 
 } // namespace
@@ -154,44 +148,68 @@ login_result login_attempt::with_directory(const std::string& password,
     return std::move(*locked);
   if (!verdict->password_is_right)
     return count_failure(refusal_kind::wrong_password);
-  auto result = adopt(verdict->role);
+  auto result =
+    adopt({.name = name_, .hash = {}, .backend = user_backend::ldap},
+          role_of_verdict(*verdict));
   if (const auto* user = std::get_if<person>(&result))
     return finish(*user, code);
   return result;
 }
 
-login_result
-login_attempt::adopt(const std::optional<scoped_role>& role) const {
+login_result login_attempt::with_provider(const provider_verdict& verdict) {
+  const auto& issuer = policy_.provider->issuer();
+  name_ = provider_user_name(issuer, verdict.subject);
+  return adopt({.name = name_,
+                .hash = {},
+                .backend = user_backend::oidc,
+                .issuer = issuer,
+                .subject = verdict.subject,
+                .display_name = verdict.display_name},
+               verdict.role);
+}
+
+login_result login_attempt::adopt(person described,
+                                  base::result<scoped_role> role) const {
   auto known = ops::find_user(node_, name_);
   // Earlier releases allowed a local user to have a name with the prefix.
-  if (known && !known->from_directory)
+  if (known
+      && (known->backend != described.backend
+          || known->issuer != described.issuer
+          || known->subject != described.subject))
     return refused_with(
-      ops::conflict("a local user has the name " + ops::in_quotes(name_)
+      ops::conflict("another user has the name " + ops::in_quotes(name_)
                     + "; an administrator has to delete that user first"));
-  if (const auto usable = check_directory_role(node_, role); !usable) {
+  if (role && !tenant_exists(node_.shared().records, role->tenant))
+    role = std::unexpected{
+      base::error{base::error_kind::forbidden,
+                  "your groups give you a role in the tenant "
+                    + ops::in_quotes(role->tenant) + ", which does not exist"}};
+  if (!role) {
     if (known) // ends the logins that the user's former groups allowed
       static_cast<void>(ops::change_user(node_, name_, {}, [](person& stored) {
         end_logins(stored);
         return base::result<void>{};
       }));
-    return refused_with(usable.error());
+    return refused_with(role.error());
   }
-  const auto granted = role.value_or(scoped_role{});
+  const auto has_role = [&role](const person& user) {
+    return user.role == role->role && user.tenant == role->tenant;
+  };
   const auto assign = [&](person& user) {
-    user.role = granted.role;
-    user.tenant = granted.tenant;
-    user.has_payloads_scope = false; // it was granted for the former role
-    end_logins(user);
+    if (user.version.empty() || !has_role(user)) {
+      user.role = role->role;
+      user.tenant = role->tenant;
+      user.has_payloads_scope = false; // it was granted for the former role
+      end_logins(user);
+    }
+    user.display_name = described.display_name;
     return base::result<void>{};
   };
   if (!known) {
-    person user;
-    user.name = name_;
-    user.from_directory = true;
-    static_cast<void>(assign(user));
-    return login_result_of(ops::add_user(node_, std::move(user)));
+    static_cast<void>(assign(described));
+    return login_result_of(ops::add_user(node_, std::move(described)));
   }
-  if (known->role == granted.role && known->tenant == granted.tenant)
+  if (has_role(*known) && known->display_name == described.display_name)
     return std::move(*known);
   return login_result_of(change_checked_user(node_, *known, assign));
 }

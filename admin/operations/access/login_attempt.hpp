@@ -1,6 +1,7 @@
 #pragma once
 // Checks the credentials of a dashboard user: the password, here or in the
-// directory, then the TOTP code. Wrong ones count towards locks.
+// directory, then the TOTP code. Wrong ones count towards locks. An OpenID
+// provider checks both itself.
 
 #include "admin/operations/access/login_limits.hpp"
 #include "admin/operations/access/login_policy.hpp"
@@ -15,6 +16,8 @@ class node;
 
 namespace troupe::admin {
 
+struct provider_verdict;
+
 /// Why a login has not succeeded.
 struct login_refusal {
   enum class kind : std::uint8_t {
@@ -23,11 +26,12 @@ struct login_refusal {
     code_missing, ///< the password is right, and the user has to send a code
     wrong_code,   ///< or one that was used already
     directory_failed,
+    provider_failed,
     other, ///< `error` says why
   };
   kind why = kind::wrong_password;
   login_limits::lock lock{};
-  base::error error{}; ///< with `directory_failed` and `other`
+  base::error error{}; ///< with the last three kinds
   /// With `code_missing`, for a user who has yet to enrol.
   std::string new_secret{};
 };
@@ -46,6 +50,8 @@ public:
   /// The policy has to have a directory.
   login_result with_directory(const std::string& password,
                               std::string_view code);
+  /// The policy has to have a provider. The verdict replaces the name.
+  login_result with_provider(const provider_verdict& verdict);
   /// Checks the password alone, for a user who is logged in already.
   login_result confirm_password(std::string_view password);
 
@@ -56,8 +62,9 @@ private:
   std::optional<login_refusal> find_lock() const;
   login_refusal count_failure(login_refusal::kind why) const;
   login_result check_password(std::string_view password) const;
-  /// Creates or updates the user, with the role that the directory gave.
-  login_result adopt(const std::optional<scoped_role>& role) const;
+  /// Creates or updates the user, with the role that the back end gave.
+  /// @param described  has what the back end knows, except for the role
+  login_result adopt(person described, base::result<scoped_role> role) const;
   login_result finish(const person& user, std::string_view code) const;
   login_result begin_enrolment(const person& user) const;
   login_result use_code(const person& user, std::string_view code) const;

@@ -2,14 +2,12 @@
 
 #include "admin/operations/access/people.hpp"
 #include "admin/operations/errors.hpp"
-#include "auth/tenant_name.hpp"
 #include "base/ascii.hpp"
 #include "net/drivers/failure.hpp"
 #include "net/drivers/ldap_text.hpp"
 
 #include <boost/json.hpp>
 
-#include <algorithm>
 #include <set>
 
 namespace troupe::admin {
@@ -87,43 +85,6 @@ std::string directory_name(const drivers::ldap_entry& user,
 
 } // namespace
 
-base::result<group_roles>
-group_roles::parse(const std::vector<std::string>& entries) {
-  group_roles parsed;
-  for (const std::string_view text : entries) {
-    const auto equals = text.find('=');
-    const auto role = scoped_role_from(text.substr(0, equals));
-    auto group = equals == std::string_view::npos
-                   ? std::string{}
-                   : drivers::normal_dn(text.substr(equals + 1));
-    if (!role || !is_user_role(*role)
-        || (!role->tenant.empty() && !auth::is_tenant_name(role->tenant))
-        || (group != "*" && group.find('=') == std::string::npos))
-      return ops::invalid("roles: " + ops::in_quotes(text)
-                          + " has to be ROLE=GROUP_DN or ROLE=*, such as "
-                            "administrator=cn=ops,dc=example, where ROLE is "
-                          + std::string{user_role_names});
-    parsed.entries_.push_back({std::move(group), *role});
-  }
-  if (entries.empty())
-    return ops::invalid("roles: nobody could log in; add an entry such as "
-                        "administrator=cn=ops,dc=example");
-  return parsed;
-}
-
-std::optional<scoped_role>
-group_roles::role_of(const std::vector<std::string>& groups) const {
-  std::vector<std::string> normal{"*"};
-  normal.reserve(groups.size() + 1);
-  for (const auto& group : groups)
-    normal.push_back(drivers::normal_dn(group));
-  for (const auto& candidate : entries_)
-    if (std::find(normal.begin(), normal.end(), candidate.group)
-        != normal.end())
-      return candidate.role;
-  return std::nullopt;
-}
-
 base::result<login_directory>
 login_directory::from(const config::dashboard_ldap& settings) {
   login_directory directory;
@@ -146,7 +107,8 @@ login_directory::from(const config::dashboard_ldap& settings) {
       && !is_user_filter(settings.group_filter, true))
     return ops::invalid("group_filter: has to be an LDAP filter with ${dn} or "
                         "${username}, such as (member=${dn})");
-  auto roles = group_roles::parse(settings.roles.texts);
+  auto roles =
+    group_roles::parse(settings.roles.texts, group_roles::naming::dn);
   if (!roles)
     return roles.error();
   directory.roles_ = std::move(*roles);

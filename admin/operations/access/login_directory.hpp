@@ -2,6 +2,7 @@
 // The LDAP directory through which dashboard users log in.
 
 #include "admin/operations/access/api_role.hpp"
+#include "admin/operations/access/group_roles.hpp"
 #include "base/result.hpp"
 #include "config/sections.hpp"
 #include "net/drivers/ldap_client.hpp"
@@ -12,25 +13,6 @@
 #include <vector>
 
 namespace troupe::admin {
-
-/// Gives users a role by the DNs of their groups.
-class group_roles {
-public:
-  /// @param entries  each is `ROLE=GROUP_DN`, or `ROLE=*` for all users
-  static base::result<group_roles>
-  parse(const std::vector<std::string>& entries);
-
-  /// The role of the first entry that names one of the groups.
-  std::optional<scoped_role>
-  role_of(const std::vector<std::string>& groups) const;
-
-private:
-  struct entry {
-    std::string group; ///< in normal form
-    scoped_role role;
-  };
-  std::vector<entry> entries_;
-};
 
 /// What the directory says about a login.
 struct directory_verdict {

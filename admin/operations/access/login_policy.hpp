@@ -15,21 +15,22 @@ struct settings;
 namespace troupe::admin {
 
 class login_directory;
+class login_provider;
 
 struct login_policy {
   bool totp_for_all = false;
   std::chrono::milliseconds password_lifetime{0}; ///< 0: no limit
   std::chrono::milliseconds token_lifetime = std::chrono::hours{8};
   std::shared_ptr<const login_directory> directory{}; ///< null: LDAP is off
+  std::shared_ptr<const login_provider> provider{};   ///< null: OIDC is off
 
+  /// An OpenID provider asks for its own second factor.
   bool requires_totp(const person& user) const noexcept {
-    return totp_for_all || user.totp.required || user.totp.is_enrolled();
+    return user.backend != user_backend::oidc
+           && (totp_for_all || user.totp.required || user.totp.is_enrolled());
   }
   /// Whether a token that the user got earlier still counts.
-  bool accepts_token_of(const person& user) const noexcept {
-    return (user.totp.is_enrolled() || !requires_totp(user))
-           && (!user.from_directory || directory != nullptr);
-  }
+  bool accepts_token_of(const person& user) const noexcept;
   /// 0 or less if the password has expired; nullopt if it does not expire.
   std::optional<std::chrono::seconds>
   password_expires_in(const person& user, std::int64_t now_ms) const noexcept {

@@ -53,8 +53,18 @@ devices::person_list persons_of(const person& user) {
   return persons;
 }
 
-std::string_view backend_name(const person& user) {
-  return user.from_directory ? "ldap" : "local";
+std::string_view backend_name(user_backend backend) {
+  return backend == user_backend::ldap   ? "ldap"
+         : backend == user_backend::oidc ? "oidc"
+                                         : "local";
+}
+
+std::string provider_user_name(const std::string& issuer,
+                               const std::string& subject) {
+  // An issuer has no space. A login compares both parts with the stored ones.
+  const auto digest = base::sha256(issuer + ' ' + subject);
+  return std::string{person::provider_prefix}
+         + base::to_hex(base::view(digest).substr(0, 8));
 }
 
 std::string to_record(const person& x) {
@@ -64,8 +74,13 @@ std::string to_record(const person& x) {
                       {"description", x.description},
                       {"version", x.version},
                       {"payloads", x.has_payloads_scope}};
-  if (x.from_directory)
-    record["backend"] = backend_name(x);
+  if (x.backend != user_backend::local)
+    record["backend"] = backend_name(x.backend);
+  if (x.backend == user_backend::oidc) {
+    record["issuer"] = x.issuer;
+    record["subject"] = x.subject;
+    record["display_name"] = x.display_name;
+  }
   if (x.password_set_ms != 0)
     record["password_set_at"] = x.password_set_ms;
   if (x.totp.required)
@@ -92,6 +107,7 @@ std::optional<person> person_from(std::string_view record) {
   const auto number = [&](std::string_view field) {
     return static_cast<std::int64_t>(server::number_in(*x, field));
   };
+  const auto backend = server::text_in(*x, "backend");
   return person{
     .name = server::text_in(*x, "username"),
     .hash = server::text_in(*x, "hash"),
@@ -99,14 +115,19 @@ std::optional<person> person_from(std::string_view record) {
     .description = server::text_in(*x, "description"),
     .version = server::text_in(*x, "version"),
     .has_payloads_scope = server::text_in(*x, "payloads") == "true",
-    .from_directory = server::text_in(*x, "backend") == "ldap",
+    .backend = backend == "ldap"   ? user_backend::ldap
+               : backend == "oidc" ? user_backend::oidc
+                                   : user_backend::local,
     .password_set_ms = number("password_set_at"),
     .totp = {server::text_in(*x, "totp_required") == "true",
              base::from_hex(server::text_in(*x, "totp_secret")).value_or(""),
              number("totp_step")},
     .tenant = role->tenant,
     .sponsors = server::texts_in(*x, "sponsors"),
-    .confirmation_code = server::text_in(*x, "confirmation_code")};
+    .confirmation_code = server::text_in(*x, "confirmation_code"),
+    .issuer = server::text_in(*x, "issuer"),
+    .subject = server::text_in(*x, "subject"),
+    .display_name = server::text_in(*x, "display_name")};
 }
 
 actors::record_table<person> person_table(actors::record_board& records) {
@@ -120,10 +141,14 @@ json::object person_object(const person& x) {
   json::object shown{{"username", x.name},
                      {"role", role_text(x.role, x.tenant)},
                      {"description", x.description},
-                     {"backend", backend_name(x)},
+                     {"backend", backend_name(x.backend)},
                      {"mfa", x.totp.is_enrolled() ? "totp"
                              : x.totp.required    ? "pending"
                                                   : "none"}};
+  if (x.backend == user_backend::oidc) {
+    shown["display_name"] = x.display_name;
+    shown["subject"] = x.subject;
+  }
   if (x.has_payloads_scope)
     shown["scopes"].emplace_array().emplace_back(payloads_scope);
   if (auto others = persons_of(x); others.size() > 1) {

@@ -25,11 +25,15 @@ struct totp_state {
   bool is_enrolled() const noexcept { return used_step != 0; }
 };
 
+/// Who checks a user's password. For all but `local`, it also decides the role.
+enum class user_backend : std::uint8_t { local, ldap, oidc };
+
 struct person {
   static constexpr std::size_t name_max = 100;   ///< bytes
   static constexpr std::size_t password_min = 8; ///< likewise
-  /// Keeps the names of LDAP users apart from those of local users.
+  /// These keep the names of the back ends apart from those of local users.
   static constexpr std::string_view directory_prefix = "ldap:";
+  static constexpr std::string_view provider_prefix = "oidc:";
 
   std::string name;
   std::string hash; ///< of the password, see `auth::password_hash`
@@ -38,8 +42,7 @@ struct person {
   /// Changes with password and role: tokens of before are over then.
   std::string version{};
   bool has_payloads_scope = false;
-  /// The LDAP directory checks the password and decides the role.
-  bool from_directory = false;
+  user_backend backend = user_backend::local;
   std::int64_t password_set_ms = 0; ///< 0: unknown
   totp_state totp{};
   std::string tenant{}; ///< to which the role is limited; empty: none
@@ -49,6 +52,11 @@ struct person {
   /// The user gets it by changing the password, and tells it to the person who
   /// then removes the sponsors. It ends with the user's logins.
   std::string confirmation_code{};
+  /// These two identify an OpenID Connect user, and `name` derives from them.
+  std::string issuer{};
+  std::string subject{};
+  /// The provider's name for the user. It can change, and need not be unique.
+  std::string display_name{};
 
   bool sees_payloads() const noexcept {
     return role == api_role::administrator
@@ -64,8 +72,10 @@ bool is_user_role(const scoped_role& role);
 bool is_user_name(std::string_view name);
 /// The user, followed by the sponsors.
 devices::person_list persons_of(const person& user);
-/// `local` or `ldap`.
-std::string_view backend_name(const person& user);
+std::string_view backend_name(user_backend backend);
+/// The `person::name` of an OpenID Connect user.
+std::string provider_user_name(const std::string& issuer,
+                               const std::string& subject);
 
 std::string to_record(const person& x);
 std::optional<person> person_from(std::string_view record);

@@ -34,6 +34,15 @@ base::error no_such_user(const std::string& name) {
                    + " of the dashboard; troupe ctl user list shows all users");
 }
 
+base::error managed_by_backend(const person& user) {
+  return invalid(
+    user.backend == user_backend::ldap
+      ? "the password and the role of an LDAP user come from the directory; "
+        "change them there"
+      : "the password, the second factor and the role of this user come from "
+        "the OpenID provider; change them there");
+}
+
 base::result<scoped_role> grant_user_role(actors::node& node,
                                           const std::string& text,
                                           const std::string& manager) {
@@ -53,6 +62,9 @@ operation_result create_user::run(const operation_context& context) const {
       "a user name has to have 1 to 100 bytes, without control characters");
   if (name.starts_with(person::directory_prefix))
     return invalid("names that begin with ldap: are reserved for LDAP users");
+  if (name.starts_with(person::provider_prefix))
+    return invalid(
+      "names that begin with oidc: are reserved for single sign-on");
   const auto granted = grant_user_role(
     context.node, role.empty() ? role_text(api_role::viewer, manager) : role,
     manager);
@@ -120,15 +132,17 @@ operation_result change_user_mfa::run(const operation_context& context) const {
   if (action != "require" && action != "reset" && action != "disable")
     return invalid("the action has to be require, reset or disable, not "
                    + in_quotes(action));
-  const auto changed =
-    change_user(context.node, name, manager, [&](person& user) {
-      if (action != "require") {
-        user.totp = {};
-        end_logins(user);
-      }
-      user.totp.required = action != "disable";
-      return base::result<void>{};
-    });
+  const auto changed = change_user(context.node, name, manager,
+                                   [&](person& user) -> base::result<void> {
+                                     if (user.backend == user_backend::oidc)
+                                       return managed_by_backend(user);
+                                     if (action != "require") {
+                                       user.totp = {};
+                                       end_logins(user);
+                                     }
+                                     user.totp.required = action != "disable";
+                                     return {};
+                                   });
   if (!changed)
     return changed.error();
   return json::value(person_object(*changed));

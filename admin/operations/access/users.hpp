@@ -89,11 +89,8 @@ struct unlock_login {
 BOOST_DESCRIBE_STRUCT(unlock_login, (), (name, address))
 
 base::error no_such_user(const std::string& name);
-inline base::error managed_by_directory() {
-  return {base::error_kind::invalid,
-          "the password and the role of an LDAP user come from the directory; "
-          "change them there"};
-}
+/// Refuses to change the password or the role of a user who is not local.
+base::error managed_by_backend(const person& user);
 
 /// Reads a role of a user, and checks that `manager` may grant it.
 base::result<scoped_role> grant_user_role(actors::node& node,

@@ -6,8 +6,9 @@ import { call, path, withQuery } from "../api";
 import { Choice, Dialog, FieldInput, read, STAY_OPEN, type Entered, type Field } from "../parts/Dialog";
 import { Failure } from "../parts/Notice";
 import { useTenantField } from "../parts/tenantField";
-import { isUser, session } from "../session";
+import { isUser, mayChange, session } from "../session";
 import { t } from "../texts";
+import type { Person } from "../types";
 import { useAnswer } from "../useAnswer";
 import { DialogButton } from "./parts";
 import { Difference, Roster } from "./Review";
@@ -17,6 +18,16 @@ import type { ApprovalRule, Job } from "./types";
 export function hasHandIn({ approval, status }: Job): boolean {
   const first = status === "awaiting_approval" ? approval?.first_approved_by : undefined;
   return isUser() && [...approval?.requested_by ?? [], ...approval?.proposal?.by ?? [], first].includes(`user ${session.get()?.name}`);
+}
+
+/** Lists persons. An administrator also sees the readable names of users of single sign-on. */
+export function Persons({ of }: { of: string[] }) {
+  const asks = isUser() && mayChange() && of.some((x) => x.startsWith("user oidc:"));
+  const users = useAnswer<Person[]>(asks ? "users" : undefined).value;
+  return <>{of.map((person) => {
+    const name = users?.find((x) => `user ${x.username}` === person)?.display_name;
+    return name ? `${person} (${name})` : person;
+  }).join(", ")}</>;
 }
 
 /** What the job waits for, or undefined if it does not wait for an approval. */

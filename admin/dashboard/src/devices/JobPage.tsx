@@ -9,7 +9,7 @@ import { go, link, refine, route } from "../route";
 import { ownTenant } from "../session";
 import { count, durationText, t } from "../texts";
 import { useAnswer } from "../useAnswer";
-import { approvalText, ApproveButton, hasHandIn } from "./Approval";
+import { approvalText, ApproveButton, hasHandIn, Persons } from "./Approval";
 import { Executions, failedIn, failures, JobState, ProgressBar } from "./Executions";
 import { RolloutDialog } from "./JobDialog";
 import { TargetDevices, useStageSizes } from "./JobPreview";
@@ -80,6 +80,11 @@ function Stages({ of: job }: { of: Job }) {
   );
 }
 
+function personsFact(all: (string | undefined)[] = []) {
+  const known = all.filter((x): x is string => Boolean(x));
+  return known.length > 0 ? <Persons of={known} /> : undefined;
+}
+
 function JobFacts({ of: x }: { of: Job }) {
   const listed = x.target.devices?.length;
   const approvers = x.status === "awaiting_approval" ? "approval.first_by"
@@ -101,8 +106,8 @@ function JobFacts({ of: x }: { of: Job }) {
       ["job.timeout", durationText(x.timeout)],
       ["job.retries", x.retries],
       ["job.digests", pairLines((x.files ?? []).map((file): [string, string] => [file.name, file.sha256 ?? "?"]))],
-      ["approval.requested_by", x.approval?.requested_by.join(", ")],
-      [approvers, [x.approval?.first_approved_by, x.approval?.approved_by].filter(Boolean).join(", ")],
+      ["approval.requested_by", personsFact(x.approval?.requested_by)],
+      [approvers, personsFact([x.approval?.first_approved_by, x.approval?.approved_by])],
       ["approval.max_devices", x.approval?.approved_by && count(x.approval.devices ?? 0)],
       ["approval.spare", x.approval?.spare_devices],
       ["device.created", timeText(x.created_at)],

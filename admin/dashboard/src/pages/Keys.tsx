@@ -111,7 +111,8 @@ function People({ tenantField }: { tenantField: Field[] }) {
       columns={[
         { title: "login.name", kind: "wide", cell: (x) => (
           <>
-            <span class="name">{x.username}</span>
+            <span class="name">{x.display_name ?? x.username}</span>
+            {x.display_name && <small class="why">{x.username}</small>}
             {x.counts_as && <small class="why">{t("people.counts_as", { name: x.counts_as.join(", ") })}</small>}
             {x.confirmation_code && <small class="why">{t("people.own_code")} <code>{x.confirmation_code}</code></small>}
           </>
@@ -123,11 +124,11 @@ function People({ tenantField }: { tenantField: Field[] }) {
         { title: "key.description", minor: true, cell: (x) => x.description ?? "" },
         { title: "", kind: "act", cell: (x) => (
           <>
-            {x.backend !== "ldap" && <Act label="user.password" quiet title={t("user.password_for", { name: x.username })} text={t("people.password_help")}
+            {x.backend === "local" && <Act label="user.password" quiet title={t("user.password_for", { name: x.username })} text={t("people.password_help")}
               fields={[{ name: "password", label: "user.password_new", kind: "password" }]}
               act={(entered) => call("PUT", path`users/${x.username}`, entered)}
               done={() => say(t("user.changed", { name: x.username }))} />}
-            {x.mfa !== "pending" && <Act label={x.mfa === "totp" ? "mfa.reset" : "mfa.require"} quiet
+            {x.mfa !== "pending" && x.backend !== "oidc" && <Act label={x.mfa === "totp" ? "mfa.reset" : "mfa.require"} quiet
               text={t("mfa.reset_help", { name: x.username })} done={again}
               act={() => call("POST", path`users/${x.username}/mfa`, { mechanism: "totp" })} />}
             {x.mfa !== "none" && <Act label="mfa.disable" quiet text={t("mfa.disable_help", { name: x.username })}
@@ -135,9 +136,9 @@ function People({ tenantField }: { tenantField: Field[] }) {
             {x.counts_as && <Act label="people.confirm" quiet text={t("people.confirm_help", { name: x.username })}
               fields={[{ name: "code", label: "people.code" }]} done={again}
               act={({ code }) => call("POST", path`users/${x.username}/confirm`, { code: `${code}`.trim() })} />}
-            <Act label="people.unlock" quiet title={t("people.unlock_ask", { name: x.username })}
-              act={() => call("POST", path`users/${x.username}/unlock`)} />
-            {x.username !== session.get()?.name && <Act label="act.delete" quiet danger title={t("people.delete_ask", { name: x.username })}
+            {x.backend !== "oidc" && <Act label="people.unlock" quiet title={t("people.unlock_ask", { name: x.username })}
+              act={() => call("POST", path`users/${x.username}/unlock`)} />}
+            {x.username !== session.get()?.name && <Act label="act.delete" quiet danger title={t("people.delete_ask", { name: x.display_name ?? x.username })}
               impact="one" act={() => call("DELETE", path`users/${x.username}`)} done={again} />}
           </>
         ) },

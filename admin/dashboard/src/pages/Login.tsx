@@ -1,8 +1,9 @@
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { call, CallError } from "../api";
 import type { Reply } from "../replies";
 import { choose, language } from "../settings";
-import { begin, splitRole, type Session } from "../session";
+import { begin, sessionOf, splitRole, type Session } from "../session";
+import { beginSso, ssoFailure, withoutStatus } from "../sso";
 import { t } from "../texts";
 import { useAnswer } from "../useAnswer";
 import { FieldInput } from "../parts/Dialog";
@@ -23,15 +24,8 @@ interface Enrolment {
 
 /** A person has a name and a password, a key of the API an identifier and a secret. */
 async function logIn({ username, password, backend }: Credentials, code?: string): Promise<Session> {
-  const local = backend !== "ldap";
   try {
-    const answer = await call<Reply<"POST /login">>("POST", local ? "login" : "sso/login/ldap", { username, password, mfa_token: code });
-    const seconds = answer.password_expire_in_seconds;
-    return {
-      proof: `Bearer ${answer.token}`, name: answer.username ?? username, ...splitRole(answer.role), payloads: answer.payloads, local,
-      expiresAt: answer.expires_in && Date.now() + answer.expires_in * 1000,
-      ...(seconds === undefined ? {} : { passwordExpiresAt: Date.now() + seconds * 1000, passwordExpired: seconds <= 0 }),
-    };
+    return sessionOf(await call<Reply<"POST /login">>("POST", backend === "ldap" ? "sso/login/ldap" : "login", { username, password, mfa_token: code }));
   } catch (problem) {
     if (!(problem instanceof CallError) || problem.code !== "API_KEY_NOT_ALLOW") throw problem;
     const raw = new TextEncoder().encode(`${username}:${password}`);
@@ -53,15 +47,21 @@ function translated(problem: Error): Error {
 const focus = (field: HTMLInputElement | null) => field?.focus();
 
 export function Login() {
-  const [error, fail] = useState<Error>();
+  const [error, fail] = useState(ssoFailure.get());
+  useEffect(() => ssoFailure.set(undefined), []);
   const [busy, work] = useState(false);
   // Set once the server has accepted the password and asks for a code.
   const [accepted, accept] = useState<Credentials>();
   const [enrolment, enrol] = useState<Enrolment>();
-  const hasDirectory = useAnswer<string[]>("sso/running").value?.includes("ldap");
+  const backends = useAnswer<string[]>("sso/running").value ?? [];
   const restart = () => {
     accept(undefined);
     fail(undefined);
+  };
+  // The form stays usable meanwhile, because a slow provider must not keep local users out.
+  const leaveForProvider = () => {
+    fail(undefined);
+    beginSso().catch((problem: Error) => fail(withoutStatus(problem)));
   };
   const submit = async (event: Event) => {
     event.preventDefault();
@@ -111,12 +111,13 @@ export function Login() {
               <span>{t("login.password")}</span>
               <input name="password" type="password" required autocomplete="current-password" />
             </label>
-            {hasDirectory && <FieldInput field={{ name: "backend", label: "login.backend", options: [
+            {backends.includes("ldap") && <FieldInput field={{ name: "backend", label: "login.backend", options: [
               ["ldap", t("login.backend_ldap")], ["local", t("login.backend_local")]] }} />}
           </div>
         )}
         {error && <Failure error={error} />}
         <button type="submit" class="main" disabled={busy}>{t("login.act")}</button>
+        {!accepted && backends.includes("oidc") && <button type="button" class="sso" onClick={leaveForProvider}>{t("login.sso")}</button>}
         {!(accepted && enrolment) && <p class="help">{t(accepted ? "login.code_help" : "login.help")}</p>}
         {accepted && <button type="button" class="quiet" onClick={restart}>{t("act.cancel")}</button>}
         <button type="button" class="quiet" lang={language.get() === "zh" ? "en" : "zh-CN"}

@@ -120,7 +120,7 @@ function Person({ changePassword }: { changePassword: () => void }) {
   const theme_ = theme.use();
   return (
     <div class="person">
-      {who?.proof && <p class="caller"><b>{who.name}</b> {known(`role.${who.role}`) ?? who.role}</p>}
+      {who?.proof && <p class="caller"><b>{who.displayName ?? who.name}</b> {known(`role.${who.role}`) ?? who.role}</p>}
       {who?.proof
         ? <button type="button" onClick={logOut}>{t("login.leave")}</button>
         : <button type="button" onClick={end}>{t("login.act")}</button>}
