@@ -10,7 +10,7 @@ troupe_cold_batch(troupe_cli import/hocon.cpp import/mosquitto_conf.cpp manual.c
   import/emqx_values.cpp import/emqx_import.cpp import/emqx_listeners.cpp import/emqx_clients.cpp
   import/emqx_authentication.cpp import/emqx_authorization.cpp import/emqx_rules.cpp
   import/emqx_definitions.cpp import/emqx_backends.cpp import/emqx4_conf.cpp
-  import/emqx_exhooks.cpp
+  import/emqx_exhooks.cpp import/emqx_oauth2.cpp
   import/emqx4_listeners.cpp import/emqx4_backends.cpp import/emqx4_data.cpp
   import/emqx4_access.cpp import/emqx4_web_hooks.cpp import/emqx4_import.cpp)
 troupe_cold_batch(troupe_cli import/env_file.cpp import/compose_file.cpp

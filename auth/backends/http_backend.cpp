@@ -3,9 +3,11 @@
 #include "auth/backends/emqx4_dialect.hpp"
 #include "auth/backends/http_answer.hpp"
 #include "auth/backends/http_request_template.hpp"
+#include "auth/backends/login_fields.hpp"
 #include "auth/tenant_name.hpp"
 #include "base/wall_time.hpp"
 #include "net/drivers/failure.hpp"
+#include "net/drivers/oauth2.hpp"
 #include "net/drivers/stream.hpp"
 
 #include <array>
@@ -37,7 +39,7 @@ constexpr auto http_source_settings = drivers::joined(
     drivers::timeout_setting("request_timeout", "The time limit for a request.",
                              R"("5s")"),
   }),
-  dialect_settings, drivers::tls_settings,
+  dialect_settings, drivers::tls_settings, drivers::oauth2_settings,
   drivers::ignored("enable_pipelining", "max_inactive", "max_retries",
                    "pool_type", "request", "retry_interval"));
 
@@ -71,7 +73,7 @@ struct http_endpoint {
   http_request_template requests;
 };
 
-/// `super_req` shares the timeouts and the TLS settings of the login.
+/// `super_req` shares the timeouts, TLS settings and token of the login.
 std::optional<http_endpoint> superuser_endpoint(const json::object& settings) {
   const auto* given = member_of(settings, "super_req");
   if (given == nullptr)
@@ -83,6 +85,8 @@ std::optional<http_endpoint> superuser_endpoint(const json::object& settings) {
   for (const auto& member : given->as_object())
     own[member.key()] = member.value();
   try {
+    if (drivers::boolean_of(settings, "oauth2.enable"))
+      drivers::token_source::refuse_own_authorization(own, "headers");
     return http_endpoint{own, template_scope::login};
   } catch (const drivers::bad_setting& wrong) {
     throw drivers::bad_setting{std::string{"super_req."} + wrong.what()};
@@ -95,6 +99,7 @@ struct http_service {
       main{settings, chain == purpose::authentication ? template_scope::login
                                                       : template_scope::topic},
       superuser{superuser_endpoint(settings)},
+      tokens{drivers::token_source::of(settings)},
       disconnect_after_expire{
         drivers::boolean_of(settings, "disconnect_after_expire")},
       speaks_emqx4{is_emqx4(settings)},
@@ -110,6 +115,7 @@ struct http_service {
   purpose used_for;
   http_endpoint main;
   std::optional<http_endpoint> superuser;
+  std::shared_ptr<drivers::token_source> tokens; ///< null without OAuth2
   bool disconnect_after_expire;
   bool speaks_emqx4;
   std::string mountpoint_attribute;
@@ -126,6 +132,8 @@ public:
     const auto& options = service_.main.options;
     const drivers::stream opened{
       options.base.server, options.tls, {options.connect_timeout, stop}};
+    if (service_.tokens)
+      service_.tokens->token(stop);
   }
 
   /// Sends the request of a client without a name, so that no password is
@@ -145,10 +153,17 @@ public:
   }
 
 private:
+  drivers::http_response send(drivers::http_client& client,
+                              const drivers::http_request& request,
+                              const std::stop_token& stop) const {
+    return service_.tokens ? service_.tokens->ask(client, request, stop)
+                           : client.ask(request, stop);
+  }
+
   reply ask_main(const std::vector<std::string>& values,
                  const std::stop_token& stop) {
     const auto response =
-      client_.ask(service_.main.requests.request_of(values), stop);
+      send(client_, service_.main.requests.request_of(values), stop);
     return service_.speaks_emqx4
              ? read_emqx4_answer(response, service_.used_for,
                                  service_.mountpoint_attribute)
@@ -165,8 +180,8 @@ private:
       if (!superuser_client_)
         superuser_client_.emplace(service_.superuser->options);
       login.who.superuser =
-        superuser_client_
-          ->ask(service_.superuser->requests.request_of(own), stop)
+        send(*superuser_client_, service_.superuser->requests.request_of(own),
+             stop)
           .status
         == 200;
     } catch (const drivers::failure& failed) {

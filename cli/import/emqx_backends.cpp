@@ -3,6 +3,7 @@
 #include "auth/backends/definition.hpp"
 #include "auth/backends/request_template.hpp"
 #include "auth/tenant_name.hpp"
+#include "cli/import/emqx_oauth2.hpp"
 #include "cli/import/emqx_table_writer.hpp"
 #include "cli/import/emqx_values.hpp"
 #include "net/drivers/settings.hpp"
@@ -153,6 +154,7 @@ void add_any_claims(hocon_value& entry) {
 void adapt_backend(server::chain_kind kind, hocon_value& entry) {
   constexpr int pool_size_max = 256;
   erase_unused_settings(entry);
+  adapt_oauth2(entry);
   const bool is_source = kind == server::chain_kind::authorization;
   const auto type = text_or(entry.find(is_source ? "type" : "backend"), "");
   if (type == "mysql" && entry.find("username") == nullptr)
@@ -184,6 +186,7 @@ std::string attribute_problem(const hocon_value& entry) {
 } // namespace
 
 void note_tls_verification(import_draft& into, const hocon_value& entry) {
+  note_oauth2_verification(into, entry);
   if (connects_with_tls(entry) && entry.find("ssl", "verify") == nullptr)
     into.leave_out(place_of(entry),
                    "this broker verifies the back end's certificate, which "

@@ -2,6 +2,7 @@
 
 #include "base/result.hpp"
 #include "base/toml.hpp"
+#include "cli/import/emqx_oauth2.hpp"
 #include "cli/import/emqx_schemas.hpp"
 #include "cli/import/emqx_table_writer.hpp"
 #include "cli/import/emqx_values.hpp"
@@ -124,6 +125,8 @@ private:
         return skip(complete.error().message);
       settings = std::move(*complete);
     }
+    adapt_oauth2(settings);
+    note_oauth2_verification(into_, settings);
     // EMQX ignores TLS settings without `enable`, but here they imply TLS.
     for (auto& member : settings.members)
       if (member.key == "ssl" && member.value.what == hocon_value::kind::object

@@ -5,7 +5,7 @@ find_package(ZLIB REQUIRED)
 target_link_libraries(troupe_drivers PRIVATE Boost::url ZLIB::ZLIB ${NGHTTP2_LINK_LIBRARIES})
 troupe_batch(troupe_drivers endpoint.cpp settings.cpp settings_check.cpp stream.cpp
   waiting.cpp url.cpp sql_server.cpp failure.cpp tls.cpp ldap_text.cpp login_gate.cpp
-  named_files.cpp
+  named_files.cpp oauth2.cpp token_policy.cpp
   redis_slots.cpp s3_client.cpp grpc_channel.cpp grpc_answer.cpp)
 
 if(TROUPE_CURL)

@@ -1,6 +1,7 @@
 #include "rules/sinks/catalog.hpp"
 
 #include "actors/routing/metadata/record_board.hpp"
+#include "base/features/oauth2.hpp"
 #include "devices/requests.hpp"
 #include "rules/sinks/definitions/checks.hpp"
 #include "rules/sinks/definitions/holds.hpp"
@@ -78,6 +79,11 @@ refusal messages_wait(const catalog& stored, const definition& rule) {
           "messages wait for an action of " + rule.title()
             + " and would be discarded: " + advice
             + ", or make the change over HTTP with ?discard=true"};
+}
+
+void demand_feature(const node_port& port, const base::feature& needed) {
+  if (const auto usable = port.require(needed); !usable)
+    throw refusal{refusal::kind::needs_finalize, usable.error().message};
 }
 
 std::string coming_key(const node_port& of) {
@@ -227,6 +233,8 @@ void catalog::prepare(change& x, std::size_t& stored_count) {
   // too.
   if (after.files.empty() || after.of == subject::validation)
     check_validations_with(after, port_.records());
+  if (after.settings.contains("oauth2"))
+    demand_feature(port_, base::features::oauth2_clients);
   after.modified_ms = port_.wall_ms();
   after.created_ms = is_new ? after.modified_ms : x.before.created_ms;
   if (after.of == subject::rule) {

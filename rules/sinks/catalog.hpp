@@ -22,6 +22,7 @@ public:
     messages_wait,
     conflict,    ///< somebody else has changed it meanwhile
     no_majority, ///< it may be made later
+    needs_finalize, ///< the cluster's version lacks a feature
   };
   refusal(kind x, const std::string& text) : std::runtime_error(text), why(x) {}
   kind why;

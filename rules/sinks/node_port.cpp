@@ -381,6 +381,10 @@ bool node_port::is_standby() const {
   return node_.shared().drain.standby_idle.load();
 }
 
+base::result<void> node_port::require(const base::feature& needed) const {
+  return actors::require_feature(node_.shared(), needed);
+}
+
 std::string_view node_port::node_name() const { return node_.options().name; }
 
 void node_port::log(bool warning, std::string_view cause,

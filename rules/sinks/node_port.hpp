@@ -61,6 +61,7 @@ public:
 
   std::string_view node_name() const;
   bool clustered() const;
+  base::result<void> require(const base::feature& needed) const;
   std::int64_t wall_ms() const;
   /// Now, as `received_ms` counts.
   std::int64_t shard_ms() const;

@@ -4,6 +4,7 @@
 #include "actors/shards/shared_state.hpp"
 #include "auth/hooks/hook_definition.hpp"
 #include "base/features/grants.hpp"
+#include "base/features/oauth2.hpp"
 #include "net/drivers/settings.hpp"
 #include "server/text/json_fields.hpp"
 #include "server/text/text.hpp"
@@ -29,7 +30,7 @@ std::string recipients_of(const json::object& definition) {
   auto recipients = text_in(definition, "server") + ' '
                     + text_in(definition, "servers") + ' '
                     + text_in(definition, "sentinel");
-  for (const auto* key : {"url", "endpoint", "super_req.url"}) {
+  for (const auto* key : {"url", "endpoint", "super_req.url", "token_endpoint"}) {
     const auto url = net::drivers::text_of(definition, key);
     const auto scheme_end = url.find("://");
     const auto host = scheme_end == url.npos ? 0 : scheme_end + 3;
@@ -45,6 +46,10 @@ std::string recipients_of(const json::object& definition) {
       recipients += " unverified";
     recipients += text_in(options, "cacertfile");
   }
+  if (const auto* oauth2 = definition.if_contains("oauth2");
+      oauth2 != nullptr && oauth2->is_object()
+      && oauth2->get_object().contains("token_endpoint"))
+    recipients += " oauth2" + recipients_of(oauth2->get_object());
   return recipients;
 }
 
@@ -135,6 +140,11 @@ base::result<chain_link> chain_editor::prepare(json::object given) const {
             actors::require_feature(shared_, base::features::token_claims);
           !supported)
         return supported.error();
+  if (definition->contains("oauth2"))
+    if (const auto supported =
+          actors::require_feature(shared_, base::features::oauth2_clients);
+        !supported)
+      return supported.error();
   return chain_link{std::move(id), std::move(*definition)};
 }
 

@@ -45,12 +45,15 @@ public:
 
   /// @param definition  of a connector, a schema registry or a back end
   void read_client(const boost::json::object& definition) {
+    if (const auto* oauth2 = definition.if_contains("oauth2");
+        oauth2 != nullptr && oauth2->is_object())
+      read_client(oauth2->get_object());
     const auto* section = definition.if_contains("ssl");
     if (section == nullptr || !section->is_object())
       return;
     const auto& options = section->get_object();
     bool uses_tls = text_in(options, "enable") == "true";
-    for (const auto* key : {"url", "endpoint", "server"}) {
+    for (const auto* key : {"url", "endpoint", "server", "token_endpoint"}) {
       const auto address = text_in(definition, key);
       uses_tls = uses_tls || address.starts_with("https://")
                  || address.starts_with("mqtts://");

@@ -48,6 +48,7 @@ api_result failure_of(const rules::sinks::refusal& x) {
   case kind::messages_wait:
     return api_result::failure(409, "MESSAGES_WAITING", x.what());
   case kind::conflict:
+  case kind::needs_finalize:
     return api_result::failure(409, "CONFLICT", x.what());
   case kind::no_majority:
     break;

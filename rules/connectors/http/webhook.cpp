@@ -1,5 +1,6 @@
 // The type `http`: a request for each record, or for a batch of them.
 #include "base/ascii.hpp"
+#include "net/drivers/oauth2.hpp"
 #include "net/drivers/stream.hpp"
 #include "rules/connectors/connector_types.hpp"
 #include "rules/connectors/http/body_template.hpp"
@@ -21,7 +22,7 @@ constexpr auto connector_settings = joined(
      .is_url = true},
     {"headers", kind::map, "The headers of all requests."},
   }),
-  http_settings);
+  http_settings, oauth2_settings);
 
 constexpr auto action_parameters = joined(
   std::to_array<setting>({
@@ -94,8 +95,10 @@ std::string idempotency_key(std::string_view sink,
 class webhook_action final : public http_action {
 public:
   webhook_action(const url& base, const header_templates& shared,
+                 std::shared_ptr<token_source> tokens,
                  const json::object& parameters, bool in_arrays)
-    : method_{text_of(parameters, "method")},
+    : tokens_{std::move(tokens)},
+      method_{text_of(parameters, "method")},
       target_{base, text_of(parameters, "path")},
       headers_{with_headers(shared, parameters, "parameters.headers")},
       body_{text_of(parameters, "body"), headers_.at("content-type").source(),
@@ -103,6 +106,8 @@ public:
       secrets_{secrets_in(parameters, text_of(parameters, "path"))},
       in_arrays_{in_arrays} {
     method_ = base::upper_case(method_);
+    if (tokens_)
+      token_source::refuse_own_authorization(parameters, "parameters.headers");
     if (in_arrays && method_ == "GET")
       throw bad_setting{"resource_opts.batch_size: must be 1, since the method "
                         "get has no body"};
@@ -137,7 +142,8 @@ public:
     const auto key = idempotency_key(sink, what);
     if (!key.empty() && !headers_.contains("idempotency-key"))
       request.headers += "Idempotency-Key: " + key + "\n";
-    client.ask(request, stop).demand_success();
+    (tokens_ ? tokens_->ask(client, request, stop) : client.ask(request, stop))
+      .demand_success();
     return what.size();
   }
 
@@ -180,6 +186,7 @@ private:
     return array;
   }
 
+  std::shared_ptr<token_source> tokens_; ///< null without OAuth2
   std::string method_;
   target_template target_;
   header_templates headers_;
@@ -193,7 +200,8 @@ class webhook_connector final : public http_connector {
 public:
   webhook_connector(http_options given, const json::object& checked)
     : http_connector{std::move(given)},
-      headers_{with_headers({}, checked, "headers")} {
+      headers_{with_headers({}, checked, "headers")},
+      tokens_{token_source::of(checked)} {
     headers_.emplace("content-type",
                      sql::text_template::parse("application/json"));
   }
@@ -202,16 +210,19 @@ public:
   void check(http_client&, const std::stop_token& stop) const override {
     const stream probe{
       options().base.server, options().tls, {options().connect_timeout, stop}};
+    if (tokens_)
+      tokens_->token(stop);
   }
 
   std::unique_ptr<action> make_action(const json::object& parameters,
                                       std::size_t batch_size) const override {
-    return std::make_unique<webhook_action>(options().base, headers_,
+    return std::make_unique<webhook_action>(options().base, headers_, tokens_,
                                             parameters, batch_size > 1);
   }
 
 private:
   header_templates headers_;
+  std::shared_ptr<token_source> tokens_; ///< null without OAuth2
 };
 
 std::unique_ptr<connector> make(const json::object& checked) {
