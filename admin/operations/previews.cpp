@@ -110,23 +110,44 @@ void listener(impact& to) {
   add_connections(to, {.listener = to.text("id")}, node);
 }
 
-/// Counts the settings that differ after an edit, and the clients of the
-/// listeners that it removes or disables on this node.
-void add_settings(impact& to, const settings_edit& edit) {
-  const auto changes = preview_settings(*to.context.services.runner, edit);
+/// Whether no setting of this section can end a client's connection.
+bool spares_clients(const std::string& section) {
+  constexpr std::string_view harmless[] = {"alarms", "backup",    "dashboard",
+                                           "log",    "slow_subs", "sys_topics"};
+  return std::ranges::contains(
+    harmless, std::string_view{section}.substr(0, section.find('.')));
+}
+
+/// Counts the settings that differ on this node after an edit, and the clients
+/// of the listeners that it removes or disables. Only the change itself shows
+/// which clients another setting refuses, so all of them are the upper bound.
+void add_settings(impact& to, const settings_edit& edit, bool is_reset) {
+  auto& runner = *to.context.services.runner;
+  const auto changes = preview_settings(runner, edit);
   if (!changes)
     return to.fail(changes.error());
   const auto& rows = changes->at("changed").as_array();
+  // Another node may have other values in its file.
+  const bool is_alone = runner.node_names().size() == 1;
+  auto sections = server::texts_in(changes->as_object(), "sections");
+  if (is_alone && rows.empty())
+    sections.clear();
+  to.may_include_tenants = !sections.empty();
+  std::erase_if(sections, spares_clients);
   std::vector<count_connections> closed;
   for (const auto& row : rows)
     if (const auto parts = config::split(text_in(row.as_object(), "key"));
         parts.size() == 4 && parts[0] == "listeners"
         && ((parts[3] == "bind" && row.at("after").is_null())
-            || (parts[3] == "enable" && row.at("after") == false)))
+            || (parts[3] == "enable" && row.at("after") == false))) {
       closed.push_back({.listener = parts[1] + ':' + parts[2]});
+      std::erase(sections, "listeners." + parts[1] + '.' + parts[2]);
+    }
   to.add("settings", rows.size());
-  add_connection_sum(to, closed, {}, exact);
-  to.may_include_tenants = !rows.empty();
+  if (!sections.empty())
+    return all_clients<at_most>(to);
+  add_connection_sum(to, closed, {},
+                     is_alone || !is_reset || closed.empty() ? exact : at_most);
 }
 
 void add_banned(impact& to, const std::string& text, impact::precision how) {
@@ -525,9 +546,9 @@ constexpr preview table[] = {
   {"cluster remove", office, node_clients},
   {"cluster split", office, split},
   {"config reset", office, [](impact& to) {
-     add_settings(to, reset_of(to.text("key"))); }},
+     add_settings(to, reset_of(to.text("key")), true); }},
   {"config set", ctl, [](impact& to) {
-     add_settings(to, setting_of_text(to.text("key"), to.text("value"))); }},
+     add_settings(to, setting_of_text(to.text("key"), to.text("value")), false); }},
   {"dead-letters purge", office, dead_letters},
   {"device delete", anyone, of_device<true>},
   {"device delete-credential", anyone, of_device<false>},

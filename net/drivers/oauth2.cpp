@@ -46,8 +46,9 @@ issued_token token_in(const http_response& response) {
                   code};
   }
   auto token = text_of(answer, "access_token");
-  if (token.empty()
-      || !std::ranges::all_of(token, [](char c) { return c > ' ' && c <= '~'; }))
+  if (token.empty() || !std::ranges::all_of(token, [](char c) {
+        return c > ' ' && c <= '~';
+      }))
     throw misconfigured("its answer is not JSON with a valid access_token");
   if (const auto type = base::lower_case(text_of(answer, "token_type"));
       !type.empty() && type != "bearer" && type != "jwt")
@@ -56,7 +57,8 @@ issued_token token_in(const http_response& response) {
 }
 
 http_options token_service_of(const json::object& given) {
-  for (const std::string name : {"token_endpoint", "client_id", "client_secret"})
+  for (const std::string name :
+       {"token_endpoint", "client_id", "client_secret"})
     if (text_of(given, name).empty())
       throw bad_setting{name + ": is missing"};
   auto options = http_options_of(
@@ -66,7 +68,7 @@ http_options token_service_of(const json::object& given) {
                       "settings of oauth2.ssl ask for TLS"};
   options.connect_timeout = options.request_timeout =
     given.contains("timeout") ? duration_of(given, "timeout")
-                                 : std::chrono::seconds{5};
+                              : std::chrono::seconds{5};
   return options;
 }
 
@@ -115,10 +117,10 @@ void token_source::refuse_own_authorization(const json::object& given,
 token_source::token_source(const json::object& given)
   : service_{token_service_of(given)} {
   const auto& address = service_.base;
-  request_.target = percent_encoded(
-    (address.path.empty() ? "/" : address.path)
-      + (address.query.empty() ? "" : '?' + address.query),
-    "%/?:@!$&'()*+,;=");
+  request_.target =
+    percent_encoded((address.path.empty() ? "/" : address.path)
+                      + (address.query.empty() ? "" : '?' + address.query),
+                    "%/?:@!$&'()*+,;=");
   request_.headers = "Content-Type: application/x-www-form-urlencoded\n"
                      "Accept: application/json\n";
   request_.body = "grant_type=client_credentials";

@@ -20,8 +20,8 @@ public:
   enum class kind : std::uint8_t {
     in_use,
     messages_wait,
-    conflict,    ///< somebody else has changed it meanwhile
-    no_majority, ///< it may be made later
+    conflict,       ///< somebody else has changed it meanwhile
+    no_majority,    ///< it may be made later
     needs_finalize, ///< the cluster's version lacks a feature
   };
   refusal(kind x, const std::string& text) : std::runtime_error(text), why(x) {}

@@ -30,7 +30,8 @@ std::string recipients_of(const json::object& definition) {
   auto recipients = text_in(definition, "server") + ' '
                     + text_in(definition, "servers") + ' '
                     + text_in(definition, "sentinel");
-  for (const auto* key : {"url", "endpoint", "super_req.url", "token_endpoint"}) {
+  for (const auto* key :
+       {"url", "endpoint", "super_req.url", "token_endpoint"}) {
     const auto url = net::drivers::text_of(definition, key);
     const auto scheme_end = url.find("://");
     const auto host = scheme_end == url.npos ? 0 : scheme_end + 3;

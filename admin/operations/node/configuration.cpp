@@ -177,8 +177,13 @@ operation_result preview_settings(operation_runner& runner,
   auto all = server::stored_settings(runner.node())
                .find({})
                .value_or(server::changed_settings{});
-  return runner.on_control(
+  const auto before = all;
+  auto changes = runner.on_control(
     [&](server::broker& broker) { return edit_here(broker, edit, all); });
+  if (changes)
+    changes->as_object()["sections"] =
+      json::value_from(all.differences(before));
+  return changes;
 }
 
 settings_edit setting_of(json::object values, bool pins) {

@@ -73,7 +73,8 @@ operation_result change_settings(operation_runner& runner,
                                  const std::string& caller,
                                  const settings_edit& edit);
 
-/// Checks an edit on this node, and returns its `value_changes` as `changed`.
+/// Checks an edit on this node. Returns its `value_changes` as `changed`, and
+/// the `sections` in which it can change a value on any node.
 operation_result preview_settings(operation_runner& runner,
                                   const settings_edit& edit);
 
