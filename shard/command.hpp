@@ -54,9 +54,9 @@ struct publish_command {
   /// No disk quota refuses the message or skips one of its receivers. It has
   /// neither `relayed_as` nor `tracking`.
   bool is_exempt = false;
-  /// The message has RETAIN and is `logged`. It becomes the retained message of
-  /// a topic that has none, and nobody receives it. If the topic has one, the
-  /// answer is `no_matching_subscribers`.
+  /// The message has RETAIN and is `logged`, and nobody receives it. It becomes
+  /// the retained message of a topic that has none, or replaces or deletes one
+  /// of the same `publisher`. Otherwise the answer is `no_matching_subscribers`.
   bool is_seed = false;
   /// A fence of its publisher precedes it in the log, so the shard refuses it
   /// with `session_taken_over`. The state machine sets this.

@@ -11,6 +11,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <set>
 #include <unistd.h>
 
 namespace troupe::admin {
@@ -49,6 +50,8 @@ constexpr finding_kind retained_kinds[] = {
   {"refused", true,
    "Not stored, because of the limits of [retainer] or of a tenant"},
   {"absent", false, "No retained message came from the other broker"},
+  {"deleted", false,
+   "An earlier copy was deleted, because the other broker has no message"},
   {"not_linked", false,
    "Copied, but move.topics does not cover later changes"}};
 
@@ -212,6 +215,26 @@ base::result<std::vector<std::string>> read_topics(std::string_view text) {
   return topics;
 }
 
+/// The other broker's list lacks the topics whose messages it has deleted.
+std::optional<ctl_failure> add_earlier_copies(const ctl_exchange& ask,
+                                              json::object asked,
+                                              std::vector<std::string>& topics) {
+  std::set<std::string> all(std::from_range, topics);
+  std::string after;
+  do {
+    asked["copies_after"] = after;
+    const auto got = ask(asked);
+    if (const auto* why = std::get_if<ctl_failure>(&got))
+      return *why;
+    const auto& page = std::get<json::value>(got).as_object();
+    for (const auto& topic : page.at("copies").as_array())
+      all.emplace(topic.as_string());
+    after = text_in(page, "after");
+  } while (!after.empty());
+  topics.assign_range(all);
+  return std::nullopt;
+}
+
 int copy_to_end(const ctl_exchange& ask, const json::object& with,
                 bool as_json) {
   constexpr std::size_t file_bytes_max = std::size_t{1} << 30;
@@ -221,10 +244,12 @@ int copy_to_end(const ctl_exchange& ask, const json::object& with,
     return tell_failure(*failure);
   const auto decoded = base::decode_text(
     std::move(bytes), {text_in(with, "encoding"), base::named_with::option});
-  const auto topics = decoded ? read_topics(decoded->text) : decoded.error();
+  auto topics = decoded ? read_topics(decoded->text) : decoded.error();
   if (!topics)
     return tell_failure({server::exit_usage, server::printable(file) + ": "
                                                + topics.error().message});
+  if (const auto failure = add_earlier_copies(ask, with, *topics))
+    return tell_failure(*failure);
   finding_list findings{retained_kinds, with};
   auto asked = with;
   for (std::size_t done = 0; done < topics->size();) {
@@ -245,7 +270,7 @@ int copy_to_end(const ctl_exchange& ask, const json::object& with,
       + std::to_string(findings.count("copied") + findings.count("not_linked"))
       + " of " + std::to_string(topics->size()) + " retained messages. "
       + std::to_string(findings.count("kept"))
-      + " topics had one here already, and have kept it.",
+      + " topics have kept a message that was published here.",
     as_json);
   return findings.count("absent") == topics->size() ? server::exit_failure
                                                     : code;
@@ -271,7 +296,7 @@ constexpr ctl_command all[] = {
    "List the other broker's clients that would fail here, and change nothing",
    check_arguments, runs<ops::check_move>, nullptr, nullptr, check_to_end},
   {"move retained",
-   "Copy the other broker's retained messages to the topics that have none",
+   "Copy the other broker's retained messages, and update earlier copies",
    retained_arguments, runs<ops::copy_retained>, nullptr, nullptr,
    copy_to_end}};
 

@@ -23,16 +23,20 @@ struct check_move {
 };
 BOOST_DESCRIBE_STRUCT(check_move, (), (like, of_subscriptions, page, page_size))
 
-/// Copies the other broker's retained messages to topics that have none here.
-/// No subscriber, rule or link receives them.
+/// Copies the other broker's retained messages to topics that have none here,
+/// and replaces or deletes earlier copies. No subscriber, rule or link receives
+/// them.
 struct copy_retained {
   static constexpr operation_traits traits{
     .name = "move retained", .changes = true, .takes_long = true};
   /// By default, EMQX queues 1,000 messages for a client and drops the others.
   static constexpr std::size_t topics_max = 500;
   std::string text{}; ///< a topic in each line
+  /// If set, the reply only has the topics of some earlier `copies`, and the
+  /// next value for this field as `after` unless they are the last ones.
+  std::optional<std::string> copies_after{};
   operation_result run(const operation_context& context) const;
 };
-BOOST_DESCRIBE_STRUCT(copy_retained, (), (text))
+BOOST_DESCRIBE_STRUCT(copy_retained, (), (text, copies_after))
 
 } // namespace troupe::admin::ops

@@ -7,6 +7,7 @@
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_services.hpp"
 #include "admin/operations/operation_runner.hpp"
+#include "base/features/moves.hpp"
 #include "protocol/topic.hpp"
 #include "rules/sinks/rule_service.hpp"
 #include "server/broker.hpp"
@@ -22,6 +23,10 @@ namespace troupe::admin::ops {
 namespace json = boost::json;
 
 namespace {
+
+/// Is stored as the publisher of a copy, which tells it from a message that was
+/// published here.
+constexpr std::uint64_t copy_publisher = 0x636F'7079'0000'0000;
 
 /// Reads the retained messages of some topics from the other broker, and stores
 /// them. Its methods throw `net::drivers::failure`.
@@ -40,10 +45,25 @@ public:
 
   /// @returns the topics of each outcome.
   json::object copy(const std::set<std::string>& topics) {
+    awaited_ = topics;
+    read_awaited();
+    // A delay of the other broker must not delete a copy, so it is asked again.
+    if (!awaited_.empty())
+      read_awaited();
+    for (const auto& topic : awaited_)
+      hold({.topic = topic});
+    store();
+    return std::move(outcomes_);
+  }
+
+private:
+  static constexpr std::size_t held_bytes_max = std::size_t{16} << 20;
+
+  void read_awaited() {
     // Nothing marks the end of retained messages, because EMQX sends them from
     // a pool. A late one counts as absent, and the operator sees its topic.
     constexpr std::chrono::seconds silence{1};
-    subscribe(topics);
+    subscribe(std::set{awaited_});
     for (net::drivers::patience limit{silence, stop_};
          !awaited_.empty() && !limit.over();) {
       const auto before = awaited_.size();
@@ -54,17 +74,11 @@ public:
       if (awaited_.size() != before)
         limit = {silence, stop_};
     }
-    store();
-    for (const auto& topic : awaited_)
-      outcomes_[topic] = "absent";
-    return std::move(outcomes_);
+    if (stop_.stop_requested())
+      throw net::drivers::unavailable("this node is stopping");
   }
 
-private:
-  static constexpr std::size_t held_bytes_max = std::size_t{16} << 20;
-
   void subscribe(const std::set<std::string>& topics) {
-    awaited_ = topics;
     std::vector<protocol::subscription_request> requests;
     requests.reserve(topics.size());
     for (const auto& topic : topics)
@@ -111,19 +125,24 @@ private:
     const std::string topic{in.topic};
     if (!in.retain || (awaited_.erase(topic) == 0 && !held_.contains(topic)))
       return;
-    if (in.payload.empty()) { // It has been deleted just now.
+    hold({.topic = in.topic,
+          .payload = in.payload,
+          .properties = in.properties,
+          .qos = in.qos,
+          .message_expiry_interval = in.message_expiry_interval});
+  }
+
+  /// A message without a payload deletes an earlier copy.
+  void hold(protocol::message_options made) {
+    const std::string topic{made.topic};
+    if (made.payload.empty() && !replaces_) {
       held_.erase(topic);
       outcomes_[topic] = "absent";
       return;
     }
-    protocol::message_options made{.topic = in.topic,
-                                   .payload = in.payload,
-                                   .properties = in.properties,
-                                   .qos = in.qos,
-                                   .retain = true,
-                                   .message_expiry_interval =
-                                     in.message_expiry_interval};
+    made.retain = true;
     node_.stamp(made, std::chrono::steady_clock::now());
+    made.publisher = copy_publisher;
     held_bytes_ += (held_[topic] = protocol::message::make(made))->memory();
     if (held_bytes_ > held_bytes_max)
       store();
@@ -151,11 +170,14 @@ private:
         *answer ? std::get_if<actors::publish_acked>(&**answer) : nullptr;
       if (acked == nullptr)
         throw net::drivers::unavailable("the shards have not answered in time");
-      outcomes_[one.first] =
-        acked->reason == reason_code::no_matching_subscribers ? "kept"
-        : acked->reason != reason_code::success               ? "refused"
-        : is_linked(one.first)                                ? "copied"
-                                                              : "not_linked";
+      const bool deletes = one.second->payload().empty();
+      if (acked->reason == reason_code::no_matching_subscribers)
+        outcomes_[one.first] = deletes ? "absent" : "kept";
+      else
+        outcomes_[one.first] = acked->reason != reason_code::success ? "refused"
+                               : deletes              ? "deleted"
+                               : is_linked(one.first) ? "copied"
+                                                      : "not_linked";
       ++answer;
     }
     held_.clear();
@@ -171,6 +193,7 @@ private:
   actors::shared_state& node_;
   const server::link_options& link_;
   std::stop_token stop_;
+  const bool replaces_ = actors::has_feature(node_, base::features::replaced_seeds);
   rules::connectors::mqtt_client client_;
   std::set<std::string> awaited_;
   std::map<std::string, protocol::message_ptr> held_; ///< read, but not stored
@@ -178,9 +201,26 @@ private:
   json::object outcomes_;
 };
 
+operation_result list_copies(actors::node& node, const std::string& after) {
+  constexpr std::size_t page_size = 2'000;
+  const auto page = actors::operations{node}.retained("#", page_size, 0, after);
+  if (page.late)
+    return unavailable("the shards have not answered in time");
+  json::object reply;
+  auto& topics = reply["copies"].emplace_array();
+  for (const auto& one : page.rows)
+    if (one->publisher() == copy_publisher)
+      topics.emplace_back(one->topic());
+  if (page.more)
+    reply["after"] = page.rows.back()->topic();
+  return json::value(std::move(reply));
+}
+
 } // namespace
 
 operation_result copy_retained::run(const operation_context& context) const {
+  if (copies_after)
+    return list_copies(context.node, *copies_after);
   std::set<std::string> topics;
   std::istringstream lines{text};
   for (std::string line; std::getline(lines, line); topics.insert(line))

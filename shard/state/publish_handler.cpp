@@ -1,6 +1,7 @@
 #include "shard/state/publish_handler.hpp"
 
 #include "base/features/expiry.hpp"
+#include "base/features/moves.hpp"
 #include "base/replayed_features.hpp"
 #include "protocol/origin.hpp"
 #include "shard/inbound_probe.hpp"
@@ -84,11 +85,16 @@ reason_code publish_handler::refuse(const publish_command& x, no_room why) {
 }
 
 reason_code publish_handler::seed(const message_ptr& message, time_point now) {
-  if (!message->retain() || retained_.has_resident(message->topic()))
+  const bool deletes = message->payload().empty();
+  const bool replaces =
+    context_.has(base::features::replaced_seeds) && message->publisher() != 0
+    && retained_.resident_publisher(message->topic()) == message->publisher();
+  if (!message->retain()
+      || (!replaces && (deletes || retained_.has_resident(message->topic()))))
     return reason_code::no_matching_subscribers;
   if (take_retained_room(message, false))
     retained_.retain(message, ++context_.applied.sequence, now);
-  return retained_.has_resident(message->topic()) || message->expired(now)
+  return deletes || retained_.has_resident(message->topic()) || message->expired(now)
            ? reason_code::success
            : reason_code::quota_exceeded;
 }

@@ -134,6 +134,11 @@ bool retained_store::has_resident(std::string_view topic) const {
   return rows_.peek(retained_key(topic)) != nullptr;
 }
 
+std::uint64_t retained_store::resident_publisher(std::string_view topic) const {
+  const auto* row = rows_.peek(retained_key(topic));
+  return row != nullptr && row->message ? row->message->publisher() : 0;
+}
+
 // ---- rows ------------------------------------------------------------------
 
 void retained_store::want(std::string_view topic, row_wants& to) {

@@ -36,6 +36,8 @@ public:
   bool is_searching() const noexcept;
   /// Whether the topic has a retained message that is in memory.
   bool has_resident(std::string_view topic) const;
+  /// The `publisher` of that message, or 0.
+  std::uint64_t resident_publisher(std::string_view topic) const;
 
   void want(std::string_view topic, row_wants& to);
   void want(const retained_read& x, row_wants& to) const;
