@@ -6,6 +6,7 @@
 #include "actors/routing/shard_queries.hpp"
 #include "actors/shards/reactor_calls.hpp"
 #include "actors/shards/shard_actor.hpp"
+#include "protocol/safe_text.hpp"
 
 #include <algorithm>
 #include <cassert>
@@ -53,7 +54,7 @@ struct editor {
     claim.expiry_interval = edit.expiry_interval;
     claim.user = edit.user;
     claim.patience = std::chrono::seconds{1};
-    claim.tenant_is_full = edit.base != nullptr; // so no session is made
+    claim.tenant_is_full = edit.base || edit.added; // so no session is made
     on.outboxes().to_shard(on.shard_of(edit.client_id), std::move(claim));
   }
 
@@ -81,6 +82,8 @@ struct editor {
         subscribe(on, who, grant.epoch, wanted, next);
       if (edit.kept)
         next.kept = std::move(*edit.kept);
+      if (edit.added)
+        next.kept.push_back(std::move(*edit.added));
       record = std::make_shared<shard::session_record>(next);
     }
     shard::release_command leave;
@@ -312,6 +315,49 @@ edit_sessions(shared_state& node, std::vector<session_edit> edits) {
       results[i] = one->result((*after)[i]);
   }
   return results;
+}
+
+base::result<void> queue_for_offline(shared_state& node,
+                                     const std::string& client_id,
+                                     const protocol::message_ptr& message) {
+  const auto failure = [&](std::string_view why,
+                           base::error_kind kind = base::error_kind::conflict) {
+    return base::error{kind, "the client " + protocol::printable(client_id)
+                               + ' ' + std::string{why}};
+  };
+  const auto found = find_sessions(node, {client_id});
+  if (!found)
+    return found.error();
+  const auto& offline = found->front().offline;
+  if (found->front().owner)
+    return failure("is connecting");
+  if (!offline)
+    return failure("has no session at this broker", base::error_kind::not_found);
+  if (offline->has_will) // An edit would discard it.
+    return failure("is offline, and its Will is not published yet");
+  if (offline->kept >= session_messages_max)
+    return failure("has a full queue");
+  protocol::outbound copy;
+  copy.message = message;
+  for (const auto& one : offline->subscriptions)
+    if (one.options.maximum_qos > copy.qos && !one.stream_cursor
+        && protocol::matches(one.filter, message->topic())) {
+      copy.qos = one.options.maximum_qos;
+      copy.subscription_identifier = one.identifier;
+    }
+  if (copy.qos == protocol::qos::at_most_once)
+    return failure("no longer subscribes to the topic with QoS 1 or 2");
+  copy.qos = std::min(copy.qos, message->qos());
+  const auto stored = edit_sessions(
+    node, {{.client_id = client_id,
+            .expiry_interval = offline->expiry_interval,
+            .tenant = offline->tenant,
+            .added = shard::kept_message{std::move(copy), 0, false}}});
+  if (stored.front())
+    return {};
+  return stored.front().error().kind == base::error_kind::conflict
+           ? failure("has connected again, or the disk has no room for its session")
+           : stored.front().error();
 }
 
 std::vector<base::result<std::vector<shard::kept_message>>>

@@ -38,6 +38,8 @@ struct session_edit {
   std::vector<shard::subscription_record> subscriptions{};
   /// Replaces the messages that precede the backlog.
   std::optional<std::vector<shard::kept_message>> kept{};
+  /// Follows those messages. The edit fails if the session is missing.
+  std::optional<shard::kept_message> added{};
   bool ends = false;
 };
 
@@ -45,6 +47,13 @@ struct session_edit {
 /// messages for its subscriptions. It fails for a client that is connected.
 std::vector<base::result<record_ptr>>
 edit_sessions(shared_state& node, std::vector<session_edit> edits);
+
+/// Queues a message for a session that has no connection, ahead of its backlog.
+/// @returns `not_found` without a session, and `conflict` if the session cannot
+///          take the message.
+base::result<void> queue_for_offline(shared_state& node,
+                                     const std::string& client_id,
+                                     const protocol::message_ptr& message);
 
 /// The most that is read or kept for one session, and for all of one call.
 inline constexpr std::size_t session_messages_max = 10'000;

@@ -97,7 +97,7 @@ private:
       result =
         port_.return_to_group(letter.name, letter.filter, again.message, stop_);
     else if (letter.kind == dead_letter_kind::session)
-      result = to_session_(letter.id);
+      result = to_session_(letter, again.message);
     else if (!port_.publish({&again, 1}, stop_).empty())
       result = base::error{base::error_kind::unavailable,
                            "the disk is full, or the cluster has no majority"};

@@ -2,6 +2,7 @@
 // Delivers stored dead letters again.
 
 #include "base/result.hpp"
+#include "rules/sinks/dead_letters/dead_letter.hpp"
 
 #include <chrono>
 #include <cstdint>
@@ -27,8 +28,8 @@ struct replay_report {
   std::string last_error{};
 };
 
-/// Has the node of a session's client deliver the letter with this id.
-using session_replayer = std::function<base::result<void>(std::uint64_t id)>;
+/// Gives a letter back to its session, as this message.
+using session_replayer = std::function<base::result<void>(const dead_letter&, const protocol::message_ptr&)>;
 
 /// Replays the letters of a queue up to an id, oldest first. A letter is
 /// removed only after it was delivered or stored again. Blocks.

@@ -87,6 +87,7 @@ function Letters({ queue, after }: { queue: string; after?: string }) {
         { title: "dead.failed_at", cell: (x) => clock(Date.parse(x.failed_at)) },
         { title: "message.topic", cell: (x) => <code>{x.topic}</code> },
         { title: "client.id", cell: (x) => x.clientid && <a class="name" href={link("client", x.clientid)}>{x.clientid}</a> },
+        value.data.some((x) => x.receiver) && { title: "dead.receiver", cell: (x) => x.receiver && <a class="name" href={link("client", x.receiver)}>{x.receiver}</a> },
         value.data.some((x) => x.rule) && { title: "dead.rule", cell: (x) => x.rule && <a class="name" href={link("data-rule", x.rule)}>{x.rule}</a> },
         seesPayloads() && { title: "ban.reason", kind: "wide", cell: (x) => serverText(x.reason) },
         seesPayloads() && { title: "message.payload", kind: "wide", cell: (x) => <Payload of={x.payload} encoding={x.payload_encoding} /> },
