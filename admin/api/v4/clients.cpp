@@ -231,6 +231,8 @@ step find_topic(const v4_request& request) {
 }
 
 step list_bans(const v4_request& request) {
+  if (request.is_joined && paging_of(request.fields))
+    return all_pages({"/banned?", &ban_row});
   return one_page({"/banned?", &ban_row}, request);
 }
 

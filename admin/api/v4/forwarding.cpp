@@ -1,5 +1,7 @@
 #include "admin/api/v4/forwarding.hpp"
 
+#include "admin/api/v4/both_brokers.hpp"
+#include "net/drivers/failure.hpp"
 #include "server/move/link_options.hpp"
 #include "server/text/json_fields.hpp"
 
@@ -14,26 +16,32 @@ namespace {
 enum class forwarding : std::uint8_t {
   never,
   lookup,       ///< if this broker has found nothing
-  user_lookup,  ///< always, because a user may have clients on both brokers
-  kick,         ///< if the client has no session here
+  list,         ///< always; the other broker's rows follow
+  bans,         ///< always; most are on both brokers
+  sum,          ///< always; see `add_data`
+  node,         ///< if this broker has found nothing, and the node is there
   subscription, ///< for the clients that are not connected here
-  account,      ///< always, because both brokers need each user and ACL rule
+  change,       ///< always, because both brokers need each user, ACL rule, ban and kick
 };
 
 forwarding forwarding_of(const route& to) {
   const auto path = to.path;
-  if (path.starts_with("/auth_") || path.starts_with("/acl"))
-    return to.method == api_method::get ? forwarding::never
-                                        : forwarding::account;
-  if (path.starts_with("/mqtt/"))
-    return path.starts_with("/mqtt/publish") ? forwarding::never
-                                             : forwarding::subscription;
-  if (!path.starts_with("/clients") && !path.starts_with("/subscriptions"))
+  // The link carries messages, and Prometheus asks each node for itself.
+  if (path.starts_with("/mqtt/publish") || path == "/emqx_prometheus" || path == "/")
     return forwarding::never;
-  if (to.method == api_method::del)
-    return forwarding::kick;
-  return path.ends_with("{username}") ? forwarding::user_lookup
-                                      : forwarding::lookup;
+  if (path.starts_with("/mqtt/"))
+    return forwarding::subscription;
+  if (to.method != api_method::get)
+    return forwarding::change;
+  if (path.starts_with("/auth_") || path.starts_with("/acl"))
+    return forwarding::never; // Both brokers have the same.
+  if (path.contains("{node}"))
+    return forwarding::node;
+  if (path.ends_with("{clientid}"))
+    return forwarding::lookup;
+  if (path == "/clients" || path == "/subscriptions" || path == "/routes")
+    return forwarding::list;
+  return path == "/banned" ? forwarding::bans : forwarding::sum;
 }
 
 /// The errors of users and ACL rows have no code.
@@ -60,7 +68,8 @@ std::string result_of_item(const json::value& results, const json::array& items,
 }
 
 bool says_absent(const json::value& row) {
-  return row.at("code") == static_cast<int>(result_code::client_absent);
+  const auto* code = row.as_object().if_contains("code");
+  return code != nullptr && *code == static_cast<int>(result_code::client_absent);
 }
 
 /// Puts the other broker's codes into the rows of the forwarded items.
@@ -99,12 +108,12 @@ void merge_accounts(json::value& here, const json::value& there) {
 
 api_result not_forwarded(const route& to, const std::string& why,
                          unsigned status, const api_result& here) {
-  const bool is_account = forwarding_of(to) == forwarding::account;
+  const bool is_change = forwarding_of(to) == forwarding::change;
   auto result = result_of(
     {result_code::other,
-     is_account ? "this broker has handled the request, but " + why : why,
+     is_change ? "this broker has handled the request, but " + why : why,
      status});
-  if (!to.is_batch || is_account)
+  if (!to.is_batch || is_change)
     return result;
   auto& rows = result.body->as_object()["data"] = here.body->at("data");
   for (auto& row : rows.as_array())
@@ -113,34 +122,36 @@ api_result not_forwarded(const route& to, const std::string& why,
   return result;
 }
 
-api_result merged(const route& to, api_result here, json::object there) {
-  const auto kind = forwarding_of(to);
+/// A list is text; see `one_page`.
+json::object& parsed_answer(api_result& here) {
   if (!std::exchange(here.content_type, {}).empty())
     here.body = json::parse(here.body->as_string());
-  auto& ours = here.body->as_object();
+  return here.body->as_object();
+}
+
+api_result merged(const route& to, api_result here, json::object there) {
+  auto& ours = parsed_answer(here);
   const bool has_failed = !says_success(there);
-  if (kind == forwarding::account) {
-    // After an error here, this is a repeated request or a mistake.
-    if (has_failed && says_success(ours))
+  if (forwarding_of(to) == forwarding::change) {
+    // After an error here, this is a repeated request or a mistake. Older
+    // releases of EMQX report a kick that finds nobody as an error.
+    if (has_failed && says_success(ours) && !says_absent(there))
       return not_forwarded(
         to, "the other broker refuses it: " + json::serialize(there), 200,
         here);
     if (ours.contains("data"))
       merge_accounts(ours["data"], there["data"]);
-  } else if (has_failed || (kind != forwarding::user_lookup && !to.is_batch)) {
+  } else if (has_failed || !to.is_batch) {
     ours = std::move(there);
-  } else if (to.is_batch) {
-    merge_subscriptions(ours["data"].as_array(), there["data"].as_array());
   } else {
-    for (auto& row : there["data"].as_array())
-      ours["data"].as_array().push_back(std::move(row));
+    merge_subscriptions(ours["data"].as_array(), there["data"].as_array());
   }
   return here;
 }
 
 /// Each worker keeps its connection for as long as the link stays the same.
-base::result<json::object> ask_other(const forwardable& request,
-                                     const std::stop_token& stop) {
+json::object ask_other(const forwardable& request, const std::string& target,
+                       const std::stop_token& stop) {
   thread_local std::shared_ptr<const server::link_options> link;
   thread_local std::optional<rules::connectors::emqx_api> api;
   if (std::exchange(link, request.link) != request.link) {
@@ -148,9 +159,33 @@ base::result<json::object> ask_other(const forwardable& request,
     options.request_timeout = std::chrono::seconds{10};
     api.emplace(std::move(options), stop);
   }
-  return api->ask(to_string(request.to->method),
-                  net::drivers::percent_encoded(request.target, "/?&=%+$:@,"),
+  auto answer = api->ask(to_string(request.to->method),
+                  net::drivers::percent_encoded(target, "/?&=%+$:@,"),
                   request.body);
+  if (!answer)
+    throw net::drivers::unavailable(answer.error().message);
+  return std::move(*answer);
+}
+
+api_result answer_of_both(const forwardable& request, api_result here,
+                          const std::stop_token& stop) {
+  const auto kind = forwarding_of(*request.to);
+  const auto add = kind == forwarding::list   ? &continue_list
+                   : kind == forwarding::bans ? &join_bans
+                   : kind == forwarding::sum  ? &add_data
+                   : kind == forwarding::node ? &ask_remote_node
+                                              : nullptr;
+  if (add == nullptr)
+    return merged(*request.to, std::move(here),
+                  ask_other(request, request.target, stop));
+  add(request, parsed_answer(here), [&](const std::string& target) {
+    auto there = ask_other(request, target, stop);
+    if (!says_success(there))
+      throw net::drivers::rejected("the other broker refuses it: "
+                                   + json::serialize(there));
+    return there;
+  });
+  return here;
 }
 
 } // namespace
@@ -164,15 +199,23 @@ bool forwardable::is_due(const api_result& here, unsigned v5_status) {
     return false;
   const auto& answer = *here.body;
   const auto kind = forwarding_of(*to);
-  if (const auto* list = answer.if_string()) // see `one_page`
-    return kind == forwarding::user_lookup
-           || (names_client && list->starts_with(R"({"code":0,"data":[])"));
-  if (kind != forwarding::account && kind != forwarding::subscription)
-    return kind != forwarding::user_lookup && v5_status == 404;
-  const bool succeeded = says_success(answer.as_object());
-  const bool is_account = kind == forwarding::account;
+  const auto* list = answer.if_string(); // see `one_page`
+  const bool succeeded = list != nullptr || says_success(answer.as_object());
+  const bool is_empty = list != nullptr
+                          ? list->starts_with(R"({"code":0,"data":[])")
+                          : v5_status == 404;
+  if (kind == forwarding::node)
+    return list != nullptr ? is_empty : !succeeded || answer.at("data") == json::array{};
+  if (kind == forwarding::lookup
+      || (kind == forwarding::list && fields.contains("clientid") && to->path != "/routes"))
+    return is_empty;
+  if (to->method == api_method::get)
+    return succeeded;
+  if (to->path == "/banned" && succeeded) // with this broker's defaults
+    body = json::serialize(answer.at("data"));
+  const bool is_change = kind == forwarding::change;
   if (items.empty() || !succeeded)
-    return is_account ? succeeded || to->method == api_method::del
+    return is_change ? succeeded || to->method == api_method::del
                           || is_valid_change(
                             server::text_in(answer.as_object(), "message"))
                       : says_absent(answer);
@@ -181,7 +224,7 @@ bool forwardable::is_due(const api_result& here, unsigned v5_status) {
   const auto& results = answer.at("data");
   const auto key = to->path.substr(to->path.find('_') + 1);
   for (std::size_t i = 0; i < items.size(); ++i)
-    if (is_account ? is_valid_change(result_of_item(results, items, i, key))
+    if (is_change ? is_valid_change(result_of_item(results, items, i, key))
                    : says_absent(results.at(i)))
       due.push_back(items[i]);
   body = json::serialize(due);
@@ -193,11 +236,10 @@ void forwarder::send(forwardable request, const api_result& here,
   const auto& to = *request.to;
   const auto accepted = workers_.submit([this, request = std::move(request),
                                          here, done] {
-    auto there = ask_other(request, stop_.get_token());
-    if (!there)
-      return done(not_forwarded(*request.to, there.error().message, 503, here));
     try {
-      done(merged(*request.to, here, std::move(*there)));
+      done(answer_of_both(request, here, stop_.get_token()));
+    } catch (const net::drivers::failure& failed) {
+      done(not_forwarded(*request.to, failed.what(), 503, here));
     } catch (const std::exception&) {
       done(not_forwarded(*request.to,
                          "the other broker's answer is not that of EMQX 4", 502,

@@ -19,7 +19,8 @@ struct forwardable {
   std::string target; ///< below `base_path`, with the query
   std::string body;
   boost::json::array items; ///< of a batch
-  bool names_client;        ///< The path or the query has a `clientid`.
+  boost::json::object path;   ///< as in `v4_request`
+  boost::json::object fields; ///< likewise
 
   /// Whether requests to this route are ever forwarded.
   static bool covers(const route& to);

@@ -27,11 +27,12 @@ constexpr std::size_t paging_number_max =
 class page_builder : public std::enable_shared_from_this<page_builder> {
 public:
   page_builder(listing source, std::size_t page, std::size_t limit,
-               bool has_meta)
+               bool has_meta, bool is_joined = false)
     : source_(std::move(source)),
       page_(page),
       limit_(limit),
       has_meta_(has_meta),
+      is_joined_(is_joined),
       v5_limit_(source_.keeps ? v5_limit_max : std::min(limit, v5_limit_max)),
       v5_page_(source_.keeps ? 1 : (page - 1) * limit / v5_limit_ + 1),
       skip_((page - 1) * limit - (v5_page_ - 1) * v5_limit_) {}
@@ -74,6 +75,10 @@ private:
     auto count = v5_count_;
     if (source_.keeps)
       count = continues ? json::value(-1) : json::value(matches_);
+    if (is_joined_ && rows_ == 0 && page_ > 1 && count == -1) {
+      source_.keeps = [](const json::object&) { return true; }; // counts them
+      return std::make_shared<page_builder>(source_, page_, limit_, true)->next();
+    }
     const auto bytes = text_.size();
     step last{finish(count, continues || overflows)};
     last.kept_bytes = bytes;
@@ -108,6 +113,7 @@ private:
   std::size_t page_;
   std::size_t limit_;
   bool has_meta_;
+  bool is_joined_;
   std::size_t v5_limit_;
   std::size_t v5_page_; ///< the next one
   std::size_t skip_;    ///< matches that are read and belong to earlier pages
@@ -119,11 +125,11 @@ private:
   node_rows silent_;
 };
 
-base::result<std::size_t> paging_number(const v4_request& request,
+base::result<std::size_t> paging_number(const json::object& fields,
                                         std::string_view name,
                                         std::int64_t least,
                                         std::size_t otherwise) {
-  const auto given = server::text_in(request.fields, name);
+  const auto given = server::text_in(fields, name);
   if (given.empty())
     return otherwise;
   const auto value = config::read_integer(given);
@@ -148,14 +154,21 @@ void listing::pass_on(const json::object& from, std::string_view old_name,
     filter(name, server::text_in(from, old_name));
 }
 
-step one_page(listing source, const v4_request& request) {
-  const auto page = paging_number(request, "_page", 0, 1);
-  const auto limit = paging_number(request, "_limit", 1, v5_limit_max);
+base::result<paging> paging_of(const json::object& fields) {
+  const auto page = paging_number(fields, "_page", 0, 1);
+  const auto limit = paging_number(fields, "_limit", 1, v5_limit_max);
   if (!page || !limit)
-    return bad_parameter((page ? limit : page).error().message);
+    return (page ? limit : page).error();
   // EMQX 4 takes page 0 for the first one.
-  return std::make_shared<page_builder>(
-           std::move(source), std::max<std::size_t>(*page, 1), *limit, true)
+  return paging{std::max<std::size_t>(*page, 1), *limit};
+}
+
+step one_page(listing source, const v4_request& request) {
+  const auto asked = paging_of(request.fields);
+  if (!asked)
+    return bad_parameter(asked.error().message);
+  return std::make_shared<page_builder>(std::move(source), asked->page,
+                                        asked->limit, true, request.is_joined)
     ->next();
 }
 

@@ -2,6 +2,7 @@
 // Lists with `_page`, `_limit` and `meta`.
 
 #include "admin/api/v4/translation.hpp"
+#include "base/result.hpp"
 
 namespace troupe::admin::v4 {
 
@@ -21,6 +22,13 @@ struct listing {
   void pass_on(const boost::json::object& from, std::string_view old_name,
                std::string_view name);
 };
+
+struct paging {
+  std::size_t page = 1;
+  std::size_t limit = 0;
+};
+/// Reads `_page` and `_limit`.
+base::result<paging> paging_of(const boost::json::object& fields);
 
 /// Answers with the page that the request names.
 step one_page(listing source, const v4_request& request);
