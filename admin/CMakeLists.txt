@@ -103,7 +103,7 @@ troupe_batch(troupe_admin operations/devices/device_condition.cpp
   operations/jobs/job_preview.cpp
   operations/devices/shadow_values.cpp ctl/ctl_jobs.cpp)
 troupe_batch(troupe_admin api/v4/accounts.cpp api/v4/adapter.cpp api/v4/forwarding.cpp
-  api/v4/clients.cpp api/v4/json_source.cpp
+  api/v4/both_brokers.cpp api/v4/clients.cpp api/v4/json_source.cpp
   api/v4/messages.cpp api/v4/nodes.cpp api/v4/pages.cpp api/v4/routes.cpp api/v4/monitoring.cpp
   api/v4/translation.cpp api/calls/calls_stored_streams.cpp ctl/ctl_streams.cpp
   operations/messages/stream_limits.cpp operations/messages/stream_reading.cpp
@@ -119,4 +119,5 @@ troupe_batch(troupe_admin move/client_list.cpp move/handover.cpp move/move_opera
   move/moved_queue.cpp move/remote_session.cpp move/return_sessions.cpp move/take_sessions.cpp
   move/session_users.cpp
   api/calls/calls_move.cpp ctl/ctl_move.cpp
+  move/link_hold.cpp move/remote_nodes.cpp
   move/move_check.cpp move/retained_copy.cpp ctl/ctl_move_preparation.cpp)

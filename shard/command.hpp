@@ -56,7 +56,8 @@ struct publish_command {
   bool is_exempt = false;
   /// The message has RETAIN and is `logged`, and nobody receives it. It becomes
   /// the retained message of a topic that has none, or replaces or deletes one
-  /// of the same `publisher`. Otherwise the answer is `no_matching_subscribers`.
+  /// of the same `publisher`. Otherwise the answer is
+  /// `no_matching_subscribers`.
   bool is_seed = false;
   /// A fence of its publisher precedes it in the log, so the shard refuses it
   /// with `session_taken_over`. The state machine sets this.

@@ -332,7 +332,8 @@ base::result<void> queue_for_offline(shared_state& node,
   if (found->front().owner)
     return failure("is connecting");
   if (!offline)
-    return failure("has no session at this broker", base::error_kind::not_found);
+    return failure("has no session at this broker",
+                   base::error_kind::not_found);
   if (offline->has_will) // An edit would discard it.
     return failure("is offline, and its Will is not published yet");
   if (offline->kept >= session_messages_max)
@@ -356,7 +357,8 @@ base::result<void> queue_for_offline(shared_state& node,
   if (stored.front())
     return {};
   return stored.front().error().kind == base::error_kind::conflict
-           ? failure("has connected again, or the disk has no room for its session")
+           ? failure(
+               "has connected again, or the disk has no room for its session")
            : stored.front().error();
 }
 

@@ -33,11 +33,13 @@ std::string print_dead_letter_queues(const json::value& answer) {
 }
 
 std::string print_dead_letters(const json::value& answer) {
-  server::table rows({"id", "failed at", "rule", "receiver", "topic", "payload", "reason"});
+  server::table rows(
+    {"id", "failed at", "rule", "receiver", "topic", "payload", "reason"});
   for (const auto& one : answer.at("data").as_array()) {
     const auto& x = one.as_object();
     rows.add({server::text_in(x, "id"), server::text_in(x, "failed_at"),
-              server::text_in(x, "rule"), server::text_in(x, "receiver"), server::text_in(x, "topic"),
+              server::text_in(x, "rule"), server::text_in(x, "receiver"),
+              server::text_in(x, "topic"),
               server::shortened(server::text_in(x, "payload"), 40),
               server::text_in(x, "reason")});
   }

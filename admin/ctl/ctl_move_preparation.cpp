@@ -216,9 +216,9 @@ base::result<std::vector<std::string>> read_topics(std::string_view text) {
 }
 
 /// The other broker's list lacks the topics whose messages it has deleted.
-std::optional<ctl_failure> add_earlier_copies(const ctl_exchange& ask,
-                                              json::object asked,
-                                              std::vector<std::string>& topics) {
+std::optional<ctl_failure>
+add_earlier_copies(const ctl_exchange& ask, json::object asked,
+                   std::vector<std::string>& topics) {
   std::set<std::string> all(std::from_range, topics);
   std::string after;
   do {

@@ -175,7 +175,7 @@ private:
         outcomes_[one.first] = deletes ? "absent" : "kept";
       else
         outcomes_[one.first] = acked->reason != reason_code::success ? "refused"
-                               : deletes              ? "deleted"
+                               : deletes                             ? "deleted"
                                : is_linked(one.first) ? "copied"
                                                       : "not_linked";
       ++answer;
@@ -193,7 +193,8 @@ private:
   actors::shared_state& node_;
   const server::link_options& link_;
   std::stop_token stop_;
-  const bool replaces_ = actors::has_feature(node_, base::features::replaced_seeds);
+  const bool replaces_ =
+    actors::has_feature(node_, base::features::replaced_seeds);
   rules::connectors::mqtt_client client_;
   std::set<std::string> awaited_;
   std::map<std::string, protocol::message_ptr> held_; ///< read, but not stored

@@ -4,10 +4,13 @@
 #include "actors/operations/backlogs.hpp"
 #include "actors/tenants/group_names.hpp"
 #include "admin/move/handover.hpp"
+#include "admin/move/link_hold.hpp"
+#include "admin/move/remote_nodes.hpp"
 #include "admin/move/session_users.hpp"
 #include "server/text/json_fields.hpp"
 
 #include <map>
+#include <ranges>
 #include <set>
 
 namespace troupe::admin::move {
@@ -19,6 +22,8 @@ using net::drivers::rejected;
 using outcome = moved_client::outcome;
 
 constexpr int rounds_max = 10;
+/// The link waits while so many clients are copied, all at the same time.
+constexpr std::size_t held_clients_max = 16;
 
 /// Tells the messages that would reach other clients too if they were published
 /// again, since EMQX cannot queue a message for one client.
@@ -119,14 +124,8 @@ void keep_members_of_backlogs(const handover& batch, const clients& all) {
                          "troupe ctl groups create");
 }
 
-remote_session& publisher_of(const handover& batch, handover::worker& with) {
-  if (!with.publisher)
-    with.publisher = batch.connect_own();
-  return *with.publisher;
-}
-
-void subscribe_there(const handover& batch, const moved_client& client,
-                     handover::worker& with) {
+std::unique_ptr<remote_session> subscribe_there(const handover& batch,
+                                                const moved_client& client) {
   const auto& subscriptions = client.record->subscriptions;
   const auto prefix = actors::tenant_group_prefix(batch.tenant());
   std::vector<std::string> filters;
@@ -142,50 +141,99 @@ void subscribe_there(const handover& batch, const moved_client& client,
         {filters.emplace_back(actors::whole_filter(group, one.filter)),
          options});
   }
-  const auto remote =
-    batch.connect(client.id, client.here.offline->expiry_interval);
+  auto remote = batch.connect(client.id, client.here.offline->expiry_interval);
   remote->subscribe(requests);
-  publisher_of(batch, with).await_routes(*remote);
-  // Messages in flight would be repeated even after they have expired.
-  remote->leave(false);
+  return remote;
 }
 
-/// Whether `later` has a message that came after `backlog` was read.
-bool is_new(const shard::kept_message& later, const message_list& backlog) {
-  const auto at = later.what.position;
-  return std::none_of(backlog.rbegin(), backlog.rend(), [&](const auto& one) {
-    return one.what.position.shard == at.shard
-           && one.what.position.sequence >= at.sequence;
-  });
-}
+/// Replaces sessions at the other broker with copies of those here.
+struct copier {
+  handover& batch;
+  const shared_topics shared;
+  remote_nodes nodes{batch};
 
-/// Replaces the sessions there. A message that comes meanwhile may be missing
-/// there, or ahead of older ones, so a round waits for as little as it can.
-/// @returns the clients that have got such a message.
-clients copy_sessions(handover& batch, const shared_topics& shared,
-                      const clients& all) {
-  // The link must not bring a message of the backlog to the new session.
-  batch.wait_for_link(
-    open_of(all, [](const auto& x) { return !x.backlog.empty(); }),
-    server::link_direction::outbound);
-  batch.each(all, [&](moved_client& client, handover::worker& with) {
+  /// @returns the clients whose copies still miss a message after all rounds.
+  clients copy_all(const clients& all) {
+    for (auto* client : open_of(all))
+      client->staged.reset();
+    link_hold none; // Most clients get no message meanwhile.
+    const auto busy = copy_round(all, none);
+    clients left;
+    for (const auto part : std::views::chunk(busy, held_clients_max)) {
+      clients some(part.begin(), part.end());
+      for (int round = 1; round < rounds_max && !some.empty(); ++round) {
+        link_hold hold{batch};
+        batch.read_backlogs(some);
+        some = copy_round(some, hold);
+      }
+      left.append_range(some);
+    }
+    return left;
+  }
+
+  /// A message that comes meanwhile, and that the link does not hold, may be
+  /// missing there, or ahead of older ones.
+  /// @returns the clients that have got such a message.
+  clients copy_round(const clients& all, link_hold& hold) {
+    // The link must not bring a message of the backlog to the new session.
+    batch.wait_for_link(
+      open_of(all, [](const auto& x) { return !x.backlog.empty(); }),
+      server::link_direction::outbound);
+    if (hold.begin(all))
+      batch.read_backlogs(all);
+    batch.each(all, [&](moved_client& client, handover::worker& with) {
+      leave_out_held(client.backlog, hold);
+      copy(client, with.api);
+    });
+    if (!open_of(all).empty())
+      nodes.await_routes();
+    hold.end();
+    batch.wait_for_link(all, server::link_direction::inbound);
+    batch.read_backlogs(all);
+    return open_of(
+      all, [&](const moved_client& x) { return misses_message(x, hold); });
+  }
+
+  /// An unlinked message must not pass a held one, so it waits for a next
+  /// round.
+  void leave_out_held(message_list& backlog, const link_hold& hold) const {
+    const auto first = std::ranges::find_if(
+      backlog, [&](const auto& one) { return hold.holds(one); });
+    const auto waits = [&](const shard::kept_message& one) {
+      return hold.holds(one)
+             || !is_linked(batch.link(), one.what.message->topic());
+    };
+    backlog.erase(std::remove_if(first, backlog.end(), waits), backlog.end());
+  }
+
+  void copy(moved_client& client, rules::connectors::emqx_api& api) {
+    auto queue = queue_of(client);
+    std::erase_if(queue, [&](const auto& one) {
+      return !shared.reaches_only(client, one.what.message->topic());
+    });
     if (client.staged)
       batch.connect(client.id, 0)->leave(true);
-    subscribe_there(batch, client, with);
-    for (const auto& one : queue_of(client))
-      if (shared.reaches_only(client, one.what.message->topic()))
-        publisher_of(batch, with).publish(one);
     client.staged = std::move(client.backlog);
-  });
-  batch.wait_for_link(all, server::link_direction::inbound);
-  batch.read_backlogs(all);
-  return open_of(all, [&](const moved_client& client) {
+    const auto remote = subscribe_there(batch, client);
+    const auto node = queue.empty() ? "" : nodes.node_of(client.id, api);
+    // Messages in flight would be repeated even after they have expired.
+    remote->leave(false);
+    if (!queue.empty())
+      nodes.publish(node, queue, api);
+  }
+
+  bool misses_message(const moved_client& client, const link_hold& hold) const {
+    const auto place_of = [](const shard::kept_message& one) {
+      return std::pair{one.what.position.shard, one.what.position.sequence};
+    };
+    const std::set copied(std::from_range, client.staged.value()
+                                             | std::views::transform(place_of));
     return std::ranges::any_of(client.backlog, [&](const auto& one) {
-      return is_new(one, *client.staged)
+      return !copied.contains(place_of(one)) && !hold.holds(one)
              && shared.reaches_only(client, one.what.message->topic());
     });
-  });
-}
+  }
+};
 
 void check_there(moved_client& client, handover::worker& with) {
   const auto row = demand(with.api.client(client.id));
@@ -210,16 +258,13 @@ void return_sessions(handover& batch, const clients& all) {
   keep_members_of_backlogs(batch, all);
   batch.wait_for_link(all);
   batch.read_backlogs(all);
-  const shared_topics shared{batch, all};
-  auto busy = open_of(all);
-  for (auto* client : busy)
-    client->staged.reset();
-  for (int round = 0; round < rounds_max && !busy.empty(); ++round)
-    busy = copy_sessions(batch, shared, busy);
-  batch.each(busy, [&](moved_client& client, auto&) {
+  copier copies{batch, {batch, all}};
+  const auto& shared = copies.shared;
+  batch.each(copies.copy_all(all), [&](moved_client& client, auto&) {
     batch.connect(client.id, 0)->leave(true);
     throw rejected("its messages come too often to keep their order, so its "
-                   "session stays here; pause them");
+                   "session stays here; pause them, or publish them on this "
+                   "broker with QoS 1 or 2, to topics of move.topics");
   });
   batch.each(all, check_there);
   keep_members_of_backlogs(batch, all);

@@ -6,6 +6,7 @@ namespace troupe::admin {
 
 namespace ops {
 operation_list move_operations(); // in admin/move, which this folder precedes
+operation_list link_hold_operations();
 } // namespace ops
 
 operation_list operation_table() {
@@ -32,6 +33,7 @@ operation_list operation_table() {
       ops::stream_operations(),        ops::site_operations(),
       ops::preview_operations(),       ops::audit_operations(),
       ops::split_operations(),         ops::move_operations(),
+      ops::link_hold_operations(),
     };
     std::vector<operation_entry> all;
     for (const auto subject : subjects)

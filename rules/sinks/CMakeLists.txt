@@ -17,5 +17,5 @@ troupe_batch(troupe_sinks dead_letters/dead_letter.cpp dead_letters/dead_letter_
 troupe_batch(troupe_sinks delivery/batch.cpp delivery/connection_pool.cpp
   delivery/lane.cpp delivery/retry_policy.cpp delivery/sink.cpp delivery/sink_inbox.cpp
   delivery/worker_pool.cpp input/intake.cpp node_port.cpp rule_set.cpp
-  dead_letters/poison_writer.cpp
+  dead_letters/poison_writer.cpp delivery/send_gate.cpp
   schemas/registry_cache.cpp source_set.cpp targets.cpp rule_file.cpp rule_service.cpp)

@@ -94,7 +94,8 @@ reason_code publish_handler::seed(const message_ptr& message, time_point now) {
     return reason_code::no_matching_subscribers;
   if (take_retained_room(message, false))
     retained_.retain(message, ++context_.applied.sequence, now);
-  return deletes || retained_.has_resident(message->topic()) || message->expired(now)
+  return deletes || retained_.has_resident(message->topic())
+             || message->expired(now)
            ? reason_code::success
            : reason_code::quota_exceeded;
 }

@@ -45,7 +45,10 @@ constexpr api_field letter_fields[] = {
   text("rule", "The rule, for an action's dead letter").or_null().must(),
   text("topic", "The topic of the message").must(),
   text("clientid", "The publisher, if it is known").or_null().must(),
-  text("receiver", "The client that has not received a message of the queue sessions").or_null().must(),
+  text("receiver",
+       "The client that has not received a message of the queue sessions")
+    .or_null()
+    .must(),
   integer("qos", "The QoS of the message").must(),
   integer("item", "Which output of the rule failed, counted from 1").must(),
   integer("payload_bytes", "The size of the payload").must(),

@@ -274,14 +274,15 @@ void adapter::answer(const http_request& request, const http_reply& to) {
     auto& understood = std::get<v4_request>(read);
     understood.has_idempotency_key = request.headers.has(idempotency_header);
     // The other broker knows no tenants, and would show or change any client.
-    understood.is_joined = link_ && allowed.who.tenant.empty() && forwardable::covers(*allowed.to)
-        && !request.headers.has(rules::connectors::no_forwarding_header);
+    understood.is_joined =
+      link_ && allowed.who.tenant.empty() && forwardable::covers(*allowed.to)
+      && !request.headers.has(rules::connectors::no_forwarding_header);
     if (understood.is_joined)
       started->allow_forwarding(
         {link_, allowed.to,
          std::string{request.target.substr(base_path.size())},
-         std::string{request.body}, understood.items,
-         understood.path, understood.fields},
+         std::string{request.body}, understood.items, understood.path,
+         understood.fields},
         allowed.who);
     return allowed.to->translate(understood);
   });

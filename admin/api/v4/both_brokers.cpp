@@ -44,9 +44,10 @@ void continue_list(const forwardable& request, json::object& ours,
   auto& meta = ours.at("meta").as_object();
   const auto before = (paging->page - 1) * limit;
   // The other broker's rows on earlier pages; see `v4_request::is_joined`.
-  const auto skip = rows.empty() && before != 0
-                      ? before - std::min(before, server::number_in(meta, "count"))
-                      : 0;
+  const auto skip =
+    rows.empty() && before != 0
+      ? before - std::min(before, server::number_in(meta, "count"))
+      : 0;
   const auto room = limit - rows.size();
   const auto size = room == 0 ? 1 : limit;
   auto page = skip / size + 1;
@@ -64,7 +65,8 @@ void continue_list(const forwardable& request, json::object& ours,
     for (auto& row : list.at("data").as_array())
       theirs.push_back(std::move(row));
   }
-  for (auto& row : theirs | std::views::drop(skip % size) | std::views::take(room))
+  for (auto& row :
+       theirs | std::views::drop(skip % size) | std::views::take(room))
     rows.push_back(std::move(row));
   meta["hasnext"] = meta.at("hasnext").as_bool() || continues()
                     || theirs.size() > skip % size + room;
@@ -82,7 +84,9 @@ void join_bans(const forwardable& request, json::object& ours,
   json::array rows;
   for (auto* list : {&ours, &theirs})
     for (auto& row : list->at("data").as_array())
-      if (seen.insert(json::serialize(row.at("as")) + json::serialize(row.at("who")))
+      if (seen
+            .insert(json::serialize(row.at("as"))
+                    + json::serialize(row.at("who")))
             .second
           && (seen.size() - 1) / paging->limit + 1 == paging->page)
         rows.push_back(std::move(row));
@@ -106,10 +110,11 @@ void add_data(const forwardable& request, json::object& ours,
   auto& rows = ours.at("data").as_array();
   for (auto& row : theirs.as_array()) {
     const auto id = server::text_in(row.as_object(), "id");
-    auto* same =
-      id.empty() ? rows.end() : std::ranges::find_if(rows, [&id](const auto& x) {
-        return server::text_in(x.as_object(), "id") == id;
-      });
+    auto* same = id.empty()
+                   ? rows.end()
+                   : std::ranges::find_if(rows, [&id](const auto& x) {
+                       return server::text_in(x.as_object(), "id") == id;
+                     });
     if (same == rows.end())
       rows.push_back(std::move(row));
     else if (auto* by_node = same->as_object().if_contains("metrics"))

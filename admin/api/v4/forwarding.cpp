@@ -21,13 +21,15 @@ enum class forwarding : std::uint8_t {
   sum,          ///< always; see `add_data`
   node,         ///< if this broker has found nothing, and the node is there
   subscription, ///< for the clients that are not connected here
-  change,       ///< always, because both brokers need each user, ACL rule, ban and kick
+  change, ///< always, because both brokers need each user, ACL rule, ban and
+          ///< kick
 };
 
 forwarding forwarding_of(const route& to) {
   const auto path = to.path;
   // The link carries messages, and Prometheus asks each node for itself.
-  if (path.starts_with("/mqtt/publish") || path == "/emqx_prometheus" || path == "/")
+  if (path.starts_with("/mqtt/publish") || path == "/emqx_prometheus"
+      || path == "/")
     return forwarding::never;
   if (path.starts_with("/mqtt/"))
     return forwarding::subscription;
@@ -69,7 +71,8 @@ std::string result_of_item(const json::value& results, const json::array& items,
 
 bool says_absent(const json::value& row) {
   const auto* code = row.as_object().if_contains("code");
-  return code != nullptr && *code == static_cast<int>(result_code::client_absent);
+  return code != nullptr
+         && *code == static_cast<int>(result_code::client_absent);
 }
 
 /// Puts the other broker's codes into the rows of the forwarded items.
@@ -159,9 +162,9 @@ json::object ask_other(const forwardable& request, const std::string& target,
     options.request_timeout = std::chrono::seconds{10};
     api.emplace(std::move(options), stop);
   }
-  auto answer = api->ask(to_string(request.to->method),
-                  net::drivers::percent_encoded(target, "/?&=%+$:@,"),
-                  request.body);
+  auto answer =
+    api->ask(to_string(request.to->method),
+             net::drivers::percent_encoded(target, "/?&=%+$:@,"), request.body);
   if (!answer)
     throw net::drivers::unavailable(answer.error().message);
   return std::move(*answer);
@@ -205,9 +208,11 @@ bool forwardable::is_due(const api_result& here, unsigned v5_status) {
                           ? list->starts_with(R"({"code":0,"data":[])")
                           : v5_status == 404;
   if (kind == forwarding::node)
-    return list != nullptr ? is_empty : !succeeded || answer.at("data") == json::array{};
+    return list != nullptr ? is_empty
+                           : !succeeded || answer.at("data") == json::array{};
   if (kind == forwarding::lookup
-      || (kind == forwarding::list && fields.contains("clientid") && to->path != "/routes"))
+      || (kind == forwarding::list && fields.contains("clientid")
+          && to->path != "/routes"))
     return is_empty;
   if (to->method == api_method::get)
     return succeeded;
@@ -216,16 +221,16 @@ bool forwardable::is_due(const api_result& here, unsigned v5_status) {
   const bool is_change = kind == forwarding::change;
   if (items.empty() || !succeeded)
     return is_change ? succeeded || to->method == api_method::del
-                          || is_valid_change(
-                            server::text_in(answer.as_object(), "message"))
-                      : says_absent(answer);
+                         || is_valid_change(
+                           server::text_in(answer.as_object(), "message"))
+                     : says_absent(answer);
   // EMQX would take an ACL row with a misspelt name as one for all clients.
   json::array due;
   const auto& results = answer.at("data");
   const auto key = to->path.substr(to->path.find('_') + 1);
   for (std::size_t i = 0; i < items.size(); ++i)
     if (is_change ? is_valid_change(result_of_item(results, items, i, key))
-                   : says_absent(results.at(i)))
+                  : says_absent(results.at(i)))
       due.push_back(items[i]);
   body = json::serialize(due);
   return !due.empty();
@@ -234,18 +239,18 @@ bool forwardable::is_due(const api_result& here, unsigned v5_status) {
 void forwarder::send(forwardable request, const api_result& here,
                      const std::function<void(api_result&&)>& done) {
   const auto& to = *request.to;
-  const auto accepted = workers_.submit([this, request = std::move(request),
-                                         here, done] {
-    try {
-      done(answer_of_both(request, here, stop_.get_token()));
-    } catch (const net::drivers::failure& failed) {
-      done(not_forwarded(*request.to, failed.what(), 503, here));
-    } catch (const std::exception&) {
-      done(not_forwarded(*request.to,
-                         "the other broker's answer is not that of EMQX 4", 502,
-                         here));
-    }
-  });
+  const auto accepted =
+    workers_.submit([this, request = std::move(request), here, done] {
+      try {
+        done(answer_of_both(request, here, stop_.get_token()));
+      } catch (const net::drivers::failure& failed) {
+        done(not_forwarded(*request.to, failed.what(), 503, here));
+      } catch (const std::exception&) {
+        done(not_forwarded(*request.to,
+                           "the other broker's answer is not that of EMQX 4",
+                           502, here));
+      }
+    });
   if (!accepted)
     done(not_forwarded(to, "too many requests wait for the other broker", 503,
                        here));

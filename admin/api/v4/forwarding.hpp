@@ -18,7 +18,7 @@ struct forwardable {
   const route* to;
   std::string target; ///< below `base_path`, with the query
   std::string body;
-  boost::json::array items; ///< of a batch
+  boost::json::array items;   ///< of a batch
   boost::json::object path;   ///< as in `v4_request`
   boost::json::object fields; ///< likewise
 

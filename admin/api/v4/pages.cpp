@@ -77,7 +77,8 @@ private:
       count = continues ? json::value(-1) : json::value(matches_);
     if (is_joined_ && rows_ == 0 && page_ > 1 && count == -1) {
       source_.keeps = [](const json::object&) { return true; }; // counts them
-      return std::make_shared<page_builder>(source_, page_, limit_, true)->next();
+      return std::make_shared<page_builder>(source_, page_, limit_, true)
+        ->next();
     }
     const auto bytes = text_.size();
     step last{finish(count, continues || overflows)};

@@ -34,8 +34,8 @@ struct v4_request {
   std::string_view body{};
   bool has_idempotency_key = false; ///< Each request to /api/v5 carries it.
   std::string_view route{};         ///< the route's declared path
-  /// The other broker's rows will follow. So an empty page has the exact `count`,
-  /// and the list of bans has all its rows.
+  /// The other broker's rows will follow. So an empty page has the exact
+  /// `count`, and the list of bans has all its rows.
   bool is_joined = false;
 };
 

@@ -61,7 +61,8 @@ json::object row_of_letter(const rules::sinks::dead_letter& letter,
     {"clientid", text_or_null(from.client_id)},
     {"receiver",
      text_or_null(letter.kind == rules::sinks::dead_letter_kind::session
-                    ? std::string_view{letter.name} : std::string_view{})},
+                    ? std::string_view{letter.name}
+                    : std::string_view{})},
     {"qos", static_cast<int>(message.qos())},
     {"item", letter.first_item + 1},
     {"payload_bytes", payload.size()}};
@@ -142,15 +143,17 @@ list_dead_letters::run(const operation_context& context) const {
 
 operation_result
 replay_dead_letters::run(const operation_context& context) const {
-  const auto to_session = [&](const rules::sinks::dead_letter& letter,
-                              const protocol::message_ptr& message) -> base::result<void> {
+  const auto to_session =
+    [&](const rules::sinks::dead_letter& letter,
+        const protocol::message_ptr& message) -> base::result<void> {
     const auto delivered = context.services.runner->run(
       deliver_dead_letter{letter.id}, context.caller);
     if (delivered)
       return {};
     if (delivered.error().kind != base::error_kind::not_found)
       return delivered.error();
-    return actors::queue_for_offline(context.node.shared(), letter.name, message);
+    return actors::queue_for_offline(context.node.shared(), letter.name,
+                                     message);
   };
   const auto report = rule_service_of(context).replay(
     queue, up_to.value_or(all_letters), to_session);

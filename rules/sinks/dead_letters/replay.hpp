@@ -29,7 +29,8 @@ struct replay_report {
 };
 
 /// Gives a letter back to its session, as this message.
-using session_replayer = std::function<base::result<void>(const dead_letter&, const protocol::message_ptr&)>;
+using session_replayer = std::function<base::result<void>(
+  const dead_letter&, const protocol::message_ptr&)>;
 
 /// Replays the letters of a queue up to an id, oldest first. A letter is
 /// removed only after it was delivered or stored again. Blocks.

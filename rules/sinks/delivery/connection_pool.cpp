@@ -46,8 +46,11 @@ outcome connection_pool::send(const connectors::action& how,
                               std::string_view sink,
                               std::span<const connectors::record> what,
                               const std::stop_token& stop) {
-  auto answer = with_connection(
-    [&](connectors::connection& to) { return to.send(how, sink, what, stop); });
+  auto answer = gate_.pass(sink, what, stop, [&] {
+    return with_connection([&](connectors::connection& to) {
+      return to.send(how, sink, what, stop);
+    });
+  });
   if (answer.what == outcome::kind::unavailable)
     workers_.schedule(*this, clock::now() + in_doubt);
   return answer;

@@ -2,6 +2,7 @@
 // A connector at work on this node: its threads, its connections, its health.
 
 #include "rules/connectors/connector.hpp"
+#include "rules/sinks/delivery/send_gate.hpp"
 #include "rules/sinks/delivery/worker_pool.hpp"
 
 #include <atomic>
@@ -20,6 +21,7 @@ public:
 
   const connectors::connector& connector() const { return *connector_; }
   worker_pool& workers() { return workers_; }
+  send_gate& gate() { return gate_; }
   std::chrono::milliseconds check_interval() const { return check_interval_; }
 
   /// `connection::send`; for tasks of `workers`.
@@ -52,6 +54,7 @@ private:
   std::vector<std::unique_ptr<connectors::connection>> idle_;
   std::optional<connectors::outcome> health_;
   std::atomic<std::uint64_t> recoveries_{0};
+  send_gate gate_;
   std::stop_source stop_;
   worker_pool workers_;
 };
