@@ -57,14 +57,14 @@ std::string xml_text(const xml_element& parent, const char* name) {
   return child == parent.not_found() ? std::string{} : child->second.data();
 }
 
-const char* s3_advice(long status, const std::string& code,
-                      const std::string& message) {
+std::string s3_advice(const s3_options& options, long status,
+                      const std::string& code, const std::string& message) {
   // The first code is that of Alibaba's OSS, and the second of Tencent's COS.
   if (code == "SecondLevelDomainForbidden" || code == "PathStyleDomainForbidden"
       || message.find("virtual host") != std::string::npos
       || message.find("virtual-") != std::string::npos)
-    return "; this storage needs the bucket in the host name, so set "
-           "path_style = false, and leave the bucket out of url";
+    return "; this storage needs the bucket in the host name, so "
+           + options.virtual_host_advice;
   if (code == "FileImmutable" || message.find("WORM") != std::string::npos)
     return "; the bucket's retention policy protects this object";
   if (code == "RequestTimeTooSkewed")
@@ -75,12 +75,12 @@ const char* s3_advice(long status, const std::string& code,
   if (code == "NoSuchBucket")
     return "; create the bucket, or correct its name";
   if (status / 100 == 3 || code == "AuthorizationHeaderMalformed")
-    return "; check url, region and path_style";
+    return "; check " + options.address_settings;
   return "";
 }
 
 /// @throws failure  `rejected` means that the object or upload does not exist.
-void demand_s3_success(const http_request& request,
+void demand_s3_success(const s3_options& options, const http_request& request,
                        const http_response& response) {
   const auto status = response.status;
   const bool is_success = status / 100 == 2;
@@ -96,7 +96,7 @@ void demand_s3_success(const http_request& request,
   auto reason = "HTTP " + std::to_string(status);
   if (error)
     reason += ' ' + code + " (" + message + ')';
-  reason += s3_advice(status, code, message);
+  reason += s3_advice(options, status, code, message);
   if (code == "NoSuchKey" || code == "NoSuchUpload")
     throw rejected(reason);
   if (is_success || (status >= 500 && status != not_implemented)
@@ -127,6 +127,22 @@ std::string upload_parameter(const std::string& upload) {
 
 } // namespace
 
+void check_s3_access(const s3_options& options, const std::stop_token& stop) {
+  auto http = options.http;
+  http.connect_timeout = http.request_timeout = std::chrono::seconds{10};
+  http_request request{.method = "GET", .target = "/"};
+  request.headers = s3_body_headers(request);
+  const auto response = http_client{http}.ask(request, stop);
+  const auto error = xml_root(response.body, "Error");
+  const auto code = error ? xml_text(*error, "Code") : std::string{};
+  // Storage differs in this request, so only these answers prove a fault.
+  if (response.status >= 500 ? response.status != not_implemented
+                             : code == "InvalidAccessKeyId"
+                                 || code == "SignatureDoesNotMatch"
+                                 || code == "RequestTimeTooSkewed")
+    demand_s3_success(options, request, response);
+}
+
 s3_client::s3_client(s3_options options, std::string bucket,
                      std::stop_token stop)
   : options_(std::move(options)),
@@ -150,8 +166,9 @@ std::string s3_client::address_of(const std::string& key) const {
 base::error s3_client::malformed_response(const std::string& key) const {
   return {base::error_kind::unavailable,
           address_of(key) + ": " + options_.http.base.server.text()
-            + " does not answer like S3-compatible storage; check url, "
-              "path_style and any gateway before the storage"};
+            + " does not answer like S3-compatible storage; check "
+            + options_.address_settings
+            + ", and any gateway before the storage"};
 }
 
 base::result<http_response> s3_client::ask(const std::string& key,
@@ -174,7 +191,7 @@ base::result<http_response> s3_client::ask(const std::string& key,
         if (!http_)
           http_.emplace(options_.http);
         response = http_->ask(request, stop_);
-        demand_s3_success(request, response);
+        demand_s3_success(options_, request, response);
       },
       options_.http.secrets);
     if (sent.what == outcome::kind::done) {
@@ -201,7 +218,7 @@ base::result<http_response> s3_client::ask(const std::string& key,
 
 base::result<void> s3_client::put(const std::string& key, std::string body) {
   const auto response =
-    ask(key, "", {.method = "PUT", .body = std::move(body)});
+    ask(key, "", {.method = "PUT", .headers = options_.object_headers, .body = std::move(body)});
   if (!response)
     return response.error();
   if (response->etag.empty() && !response->body.empty()) // A gateway's page.
@@ -268,8 +285,13 @@ s3_client::list(const std::string& prefix) {
                      address_of(prefix) + " has too many objects to be listed"};
 }
 
+base::result<bool> s3_client::exists(const std::string& key) {
+  return list(key).transform(
+    [&](const auto& keys) { return std::ranges::contains(keys, key); });
+}
+
 base::result<std::string> s3_client::begin_upload(const std::string& key) {
-  const auto response = ask(key, "uploads=", {.method = "POST"});
+  const auto response = ask(key, "uploads=", {.method = "POST", .headers = options_.object_headers});
   if (!response)
     return response.error();
   const auto root = xml_root(response->body, "InitiateMultipartUploadResult");
@@ -311,6 +333,14 @@ s3_client::finish_upload(const std::string& key, const std::string& upload,
   return {};
 }
 
+base::result<void> s3_client::abort_upload(const std::string& key,
+                                           const std::string& upload) {
+  const auto response = ask(key, upload_parameter(upload), {.method = "DELETE"});
+  if (!response && response.error().kind != base::error_kind::not_found)
+    return response.error();
+  return {};
+}
+
 base::result<void> s3_client::abort_uploads(const std::string& prefix) {
   // Aborted uploads leave the list, so the first page is read again.
   for (int pages = 0; pages < s3_pages_max; ++pages) {
@@ -327,11 +357,9 @@ base::result<void> s3_client::abort_uploads(const std::string& prefix) {
       const auto key = xml_text(child.second, "Key");
       if (child.first != "Upload" || !key.starts_with(prefix))
         continue;
-      const auto aborted =
-        ask(key, upload_parameter(xml_text(child.second, "UploadId")),
-            {.method = "DELETE"});
-      if (!aborted && aborted.error().kind != base::error_kind::not_found)
-        return aborted.error();
+      if (auto aborted = abort_upload(key, xml_text(child.second, "UploadId"));
+          !aborted)
+        return aborted;
     }
     if (xml_text(*root, "IsTruncated") != "true")
       return {};

@@ -18,7 +18,17 @@ struct s3_options {
   http_options http;
   /// Whether the bucket is in the path, instead of in the host name.
   bool path_style = true;
+  /// Of each new object, as `http_request::headers`.
+  std::string object_headers{};
+  // Errors name the caller's settings:
+  std::string address_settings = "url, region and path_style";
+  std::string virtual_host_advice =
+    "set path_style = false, and leave the bucket out of url";
 };
+
+/// Asks the storage for its buckets. A key that may not list them passes.
+/// @throws failure  the storage does not answer, or refuses the key or the time.
+void check_s3_access(const s3_options& options, const std::stop_token& stop);
 
 /// Each method repeats its request after a temporary failure, and blocks until
 /// a stop is requested at most. A missing object is `not_found`, and every
@@ -41,6 +51,8 @@ public:
   base::result<void> remove(const std::string& key);
   /// Returns the keys that begin with `prefix`, and fails beyond 100 pages.
   base::result<std::vector<std::string>> list(const std::string& prefix);
+  /// Lists the key, so it needs no permission to read the object.
+  base::result<bool> exists(const std::string& key);
 
   /// Returns the ID of a new multipart upload.
   base::result<std::string> begin_upload(const std::string& key);
@@ -51,6 +63,9 @@ public:
   base::result<void> finish_upload(const std::string& key,
                                    const std::string& upload,
                                    const std::vector<std::string>& etags);
+  /// Afterwards, the upload cannot be finished. A missing one is no error.
+  base::result<void> abort_upload(const std::string& key,
+                                  const std::string& upload);
   /// Aborts the unfinished uploads of all keys that begin with `prefix`.
   base::result<void> abort_uploads(const std::string& prefix);
 

@@ -9,6 +9,7 @@ troupe_batch(troupe_connectors connector_types.cpp database/cursors.cpp mqtt/mqt
   rocketmq/message.cpp rocketmq/producer.cpp rocketmq/rocketmq.cpp rocketmq/route.cpp
   rocketmq/send_action.cpp mqtt/emqx_api.cpp mqtt/link_session.cpp
   mqtt/mqtt_source.cpp mqtt/mqtt_publisher.cpp)
+troupe_batch(troupe_connectors s3/gzip_stream.cpp s3/object_names.cpp s3/s3.cpp s3/s3_action.cpp)
 troupe_batch(troupe_connectors database/database.cpp
   database/sql_action.cpp redis/redis_action.cpp)
 

@@ -16,6 +16,7 @@ connector_type pgsql_type();
 connector_type rabbitmq_type();
 connector_type redis_type();
 connector_type rocketmq_type();
+connector_type s3_type();
 connector_type tdengine_type();
 connector_type timescale_type();
 
@@ -26,6 +27,7 @@ constexpr std::pair<std::string_view, std::string_view> build_options[] = {
   {"influxdb", "CURL"},
   {"tdengine", "CURL"},
   {"iotdb", "CURL"},
+  {"s3", "CURL"},
   {"kafka_consumer", "KAFKA"},
   {"kafka_producer", "KAFKA"},
   {"pgsql", "POSTGRESQL"},
@@ -39,7 +41,7 @@ std::vector<connector_type> built_types() {
   std::vector<connector_type> all{mqtt_type()};
 #ifdef TROUPE_WITH_CURL
   all.insert(all.end(),
-             {http_type(), influxdb_type(), tdengine_type(), iotdb_type()});
+             {http_type(), influxdb_type(), tdengine_type(), iotdb_type(), s3_type()});
 #endif
 #ifdef TROUPE_WITH_KAFKA
   all.insert(all.end(), {kafka_producer_type(), kafka_consumer_type()});

@@ -19,3 +19,5 @@ troupe_batch(troupe_sinks delivery/batch.cpp delivery/connection_pool.cpp
   delivery/worker_pool.cpp input/intake.cpp node_port.cpp rule_set.cpp
   dead_letters/poison_writer.cpp delivery/send_gate.cpp
   schemas/registry_cache.cpp source_set.cpp targets.cpp rule_file.cpp rule_service.cpp)
+troupe_batch(troupe_sinks archive/archive_lane.cpp archive/archive_note.cpp
+  archive/object_upload.cpp archive/range_finder.cpp)

@@ -2,6 +2,7 @@
 
 #include "actors/routing/metadata/record_board.hpp"
 #include "base/features/oauth2.hpp"
+#include "base/features/archives.hpp"
 #include "devices/requests.hpp"
 #include "rules/sinks/definitions/checks.hpp"
 #include "rules/sinks/definitions/holds.hpp"
@@ -84,6 +85,14 @@ refusal messages_wait(const catalog& stored, const definition& rule) {
 void demand_feature(const node_port& port, const base::feature& needed) {
   if (const auto usable = port.require(needed); !usable)
     throw refusal{refusal::kind::needs_finalize, usable.error().message};
+}
+
+bool has_archive(const catalog& stored, const definition& rule) {
+  return std::ranges::any_of(rule.actions(), [&](const auto& action) {
+    const auto* id = action.if_string();
+    return id != nullptr && is_archive(*id)
+           && stored.find(subject::action, id->c_str());
+  });
 }
 
 std::string coming_key(const node_port& of) {
@@ -226,6 +235,9 @@ void catalog::prepare(change& x, std::size_t& stored_count) {
   auto& after = x.after;
   const bool is_new = x.before.revision == 0;
   check_limits(after, is_new ? stored_count : 0);
+  if (is_archive(after.id))
+    if (const auto allowed = port_.require(base::features::archives); !allowed)
+      throw refusal{refusal::kind::conflict, allowed.error().message};
   // A file may change a schema and its rules together; messages wait between.
   if (after.files.empty() && !x.may_lack_schemas)
     check_uses(after, port_.records());
@@ -390,11 +402,18 @@ void catalog::await_drained(std::span<change> changes) {
   for (auto& x : changes)
     if (!x.failure)
       open.try_emplace(&x, x.before, x.after, port_);
-  comes_true(drains_within, stop_, [&] {
+  const auto are_drained = [&] {
     for (auto at = open.begin(); at != open.end();)
       at = at->second.is_drained(port_, stop_) ? open.erase(at) : std::next(at);
     return open.empty();
-  });
+  };
+  // The first check fixes which messages count, so it comes before the flush.
+  if (are_drained())
+    return;
+  for (const auto& x : open)
+    if (has_archive(*this, x.first->before))
+      port_.notes()->request_flush(x.first->before.id);
+  comes_true(drains_within, stop_, are_drained);
   for (const auto& x : open)
     x.first->failure =
       std::make_exception_ptr(messages_wait(*this, x.first->before));

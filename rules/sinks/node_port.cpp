@@ -8,6 +8,7 @@
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/routing/origins.hpp"
 #include "actors/routing/shard_queries.hpp"
+#include "actors/shards/node_storage.hpp"
 #include "actors/shards/reactor_calls.hpp"
 #include "actors/shards/shard_actor.hpp"
 #include "actors/shards/split/node_switch.hpp"
@@ -293,6 +294,30 @@ bool node_port::fence_own_shard(shard::leader_term leader,
 }
 
 bool node_port::is_disk_full() const { return node_.shared().disk_full.load(); }
+
+// More messages arrive while the waiting ones are sent, so a quarter of each
+// limit is used.
+shard_port::waiting_limits node_port::limits_of_waiting() const {
+  const auto& mqtt = node_.options().mqtt;
+  const auto* disk = node_.shared().storage;
+  waiting_limits limits;
+  if (mqtt.stored_age_max.count() != 0)
+    limits.age = std::min<seconds>(limits.age, mqtt.stored_age_max / 4);
+  if (mqtt.stored_bytes_max != 0)
+    limits.bytes = mqtt.stored_bytes_max / 4 / (disk != nullptr ? 1 : shards());
+  if (disk == nullptr)
+    return limits;
+  // The alarm `backlog_large` begins at half of a receiver's share.
+  const auto alarm_bytes = static_cast<std::uint64_t>(
+    disk->options().shares.of_client / 2
+    * static_cast<double>(disk->quota_bytes()));
+  limits.bytes = std::min(
+    limits.bytes, std::max(alarm_bytes, std::uint64_t{1} << 20) / 4 / shards());
+  if (disk->quota_space() != storage::space_level::enough
+      || !node_.shared().tenants.storage().nearly_full_tenants().empty())
+    limits.age = std::min(limits.age, seconds{10});
+  return limits;
+}
 
 bool node_port::is_newest(const std::string& rule, std::uint64_t revision,
                           std::stop_token stop) {

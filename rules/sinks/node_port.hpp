@@ -54,6 +54,7 @@ public:
   std::string device_group_path(std::string_view id) const override;
   bool is_of_full_tenant(std::string_view topic) const override;
   std::string size_refusal(const protocol::message& message) const override;
+  waiting_limits limits_of_waiting() const override;
   base::cluster_history data_history() const override;
   bool is_standby() const override;
   delivery_notes* notes() override { return &notes_; }

@@ -5,6 +5,7 @@
 #include "net/drivers/endpoint.hpp"
 #include "rules/connectors/confluent.hpp"
 #include "rules/connectors/connector_types.hpp"
+#include "rules/sinks/definitions/holds.hpp"
 #include "rules/sinks/delivery/built_in.hpp"
 #include "rules/sinks/input/input_kinds.hpp"
 #include "rules/sinks/schemas/schema_checks.hpp"
@@ -292,6 +293,11 @@ definition checked_rule(const json::object& given) {
     } catch (const std::invalid_argument& e) {
       throw bad_setting{"actions[" + std::to_string(i) + "]: " + e.what()};
     }
+  // An archive reads only from the shards.
+  if (std::ranges::any_of(*actions, [](const json::value& action) {
+        return action.is_string() && is_archive(action.get_string());
+      }))
+    made.settings["store_qos0"] = true;
   return made;
 }
 
@@ -386,7 +392,10 @@ std::unique_ptr<connectors::connector> make_connector(const definition& x) {
 
 std::unique_ptr<connectors::action>
 make_action(const definition& x, const connectors::connector& of) {
-  return of.make_action(x.settings.at("parameters").as_object(),
+  auto parameters = x.settings.at("parameters").as_object();
+  if (is_archive(x.id))
+    parameters["action"] = x.settings.at("name");
+  return of.make_action(parameters,
                         static_cast<std::size_t>(connectors::integer_of(
                           x.settings, "resource_opts.batch_size")));
 }

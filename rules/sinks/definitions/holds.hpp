@@ -6,6 +6,10 @@
 
 namespace troupe::rules::sinks {
 
+/// Whether the ID is that of an action or connector whose messages wait in the
+/// shards for the end of a period.
+inline bool is_archive(std::string_view id) { return id.starts_with("s3:"); }
+
 /// In `definition::held` for `cluster::own_filter`, which JSON cannot have.
 inline constexpr std::string_view own_copies = "$events";
 

@@ -2,6 +2,7 @@
 
 #include "rules/connectors/connector_types.hpp"
 #include "rules/connectors/rendering.hpp"
+#include "rules/sinks/definitions/holds.hpp"
 #include "rules/sinks/delivery/built_in.hpp"
 #include "rules/sinks/input/input_kinds.hpp"
 #include "rules/sql/statement.hpp"
@@ -46,6 +47,8 @@ void add_fields(const boost::json::value& given, const std::string& path,
 
 field_names fields_of_action(const definition& action) {
   field_names fields;
+  if (is_archive(action.id)) // Its key has no fields of the output.
+    return fields;
   const auto type = action.id.substr(0, action.id.find(':'));
   add_fields(action.settings.at("parameters"), {},
              connectors::connector_type_of(type).action_parameters, fields);

@@ -25,9 +25,17 @@ struct progress {
   void add(const progress& other);
 };
 
+/// A `lane` or an `archive_lane`. Any thread may call these methods.
+class sink_worker : public worker_pool::task {
+public:
+  virtual progress look() const = 0;
+  /// The next run takes up the request, in place of an earlier one.
+  virtual void skip(std::shared_ptr<skip_request> request) = 0;
+};
+
 /// Each run reads, sends once, and gives the thread back: lanes of one pool
 /// take turns. All that it is given outlives it.
-class lane final : public worker_pool::task {
+class lane final : public sink_worker {
 public:
   /// Cursors are told to their shards so often. Each time is an entry of the
   /// log; what was sent since is sent again after a crash.
@@ -47,10 +55,8 @@ public:
   ~lane() override;
 
   clock::time_point run() noexcept override;
-  /// Any thread.
-  progress look() const;
-  /// The next run takes up the request, in place of an earlier one. Any thread.
-  void skip(std::shared_ptr<skip_request> request);
+  progress look() const override;
+  void skip(std::shared_ptr<skip_request> request) override;
 
 private:
   clock::time_point step();

@@ -10,6 +10,8 @@
 #include "rules/sinks/delivery/rule_trace.hpp"
 #include "shard/leader_term.hpp"
 
+#include <chrono>
+#include <cstdint>
 #include <span>
 #include <stop_token>
 #include <string>
@@ -52,6 +54,12 @@ public:
     shard::leader_term writer{}; ///< see `term_of`
     /// Set by `publish`: a later leader than `writer` has taken over.
     bool is_superseded = false;
+  };
+  /// How much may wait in one shard on purpose, well below the limits that
+  /// delete messages, refuse publishers or raise an alarm.
+  struct waiting_limits {
+    std::uint64_t bytes = UINT64_MAX;
+    std::chrono::seconds age = std::chrono::days{2};
   };
 
   virtual ~shard_port() = default;
@@ -125,6 +133,7 @@ public:
   virtual std::string size_refusal(const protocol::message& /*message*/) const {
     return {};
   }
+  virtual waiting_limits limits_of_waiting() const { return {}; }
   /// The history of this node's data, for the fences in targets.
   virtual base::cluster_history data_history() const { return {}; }
   /// Waits until a shard refuses the publications of its own earlier leaders.

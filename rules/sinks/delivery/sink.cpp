@@ -1,5 +1,8 @@
 #include "rules/sinks/delivery/sink.hpp"
 
+#include "rules/sinks/archive/archive_lane.hpp"
+#include "shard/sink_names.hpp"
+
 namespace troupe::rules::sinks {
 
 sink::sink(sink_plan plan, std::shared_ptr<sink_inbox> inbox, shard_port& port,
@@ -8,11 +11,19 @@ sink::sink(sink_plan plan, std::shared_ptr<sink_inbox> inbox, shard_port& port,
     inbox_(std::move(inbox)) {
   const auto budget = plan_.action->workers;
   const auto count = std::min(budget, port.shards());
+  const auto* archive =
+    dynamic_cast<const connectors::s3_action*>(plan_.action->templates.get());
   for (std::size_t i = 0; i < count; ++i) {
     std::vector<std::uint16_t> shards;
     for (auto shard = i; shard < port.shards(); shard += count)
       shards.push_back(static_cast<std::uint16_t>(shard));
-    lanes_.push_back(std::make_unique<lane>(plan_, *inbox_, history_, port,
+    if (archive != nullptr)
+      lanes_.push_back(std::make_unique<archive_lane>(
+        archive_context{plan_, *archive, port, world, stop_.get_token(),
+                        shard::sink_holder(plan_.rule->id, plan_.id)},
+        *inbox_, shards));
+    else
+      lanes_.push_back(std::make_unique<lane>(plan_, *inbox_, history_, port,
                                             world, shards, (budget + i) / count,
                                             stop_.get_token()));
   }
@@ -44,8 +55,8 @@ sink::~sink() {
     workers().retire(*x);
 }
 
-lane* sink::oldest_failing() const {
-  lane* found = nullptr;
+sink_worker* sink::oldest_failing() const {
+  sink_worker* found = nullptr;
   std::int64_t oldest_ms = 0;
   for (const auto& x : lanes_)
     if (const auto now = x->look();

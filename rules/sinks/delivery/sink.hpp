@@ -36,14 +36,14 @@ private:
   worker_pool& workers() const { return plan_.action->pool->workers(); }
 
   /// Null if no worker is failing.
-  lane* oldest_failing() const;
+  sink_worker* oldest_failing() const;
 
   const sink_plan plan_;
   const std::shared_ptr<sink_inbox> inbox_;
   sink_history history_;
   std::stop_source stop_;
   clock::time_point ends_at_ = worker_pool::never;
-  std::vector<std::unique_ptr<lane>> lanes_;
+  std::vector<std::unique_ptr<sink_worker>> lanes_;
 };
 
 } // namespace troupe::rules::sinks

@@ -1,10 +1,12 @@
 #include "rules/sinks/losses/delivery_notes.hpp"
 
+#include "rules/sinks/definitions/checks.hpp"
 #include "rules/sinks/definitions/definition.hpp"
 #include "rules/sinks/node_port.hpp"
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
 namespace troupe::rules::sinks {
 
@@ -13,6 +15,8 @@ namespace {
 constexpr std::string_view notes_prefix = "delivered/";
 constexpr std::string_view losses_prefix = "delivered/lost/";
 constexpr std::string_view times_prefix = "delivered/times/";
+constexpr std::string_view archives_prefix = "delivered/archived/";
+constexpr std::string_view flushes_prefix = "delivered/flush/";
 
 std::string note_key(std::string_view prefix, const std::string& sink,
                      std::uint16_t shard) {
@@ -79,6 +83,31 @@ std::uint64_t delivery_notes::expire(const std::string& sink,
   return expired;
 }
 
+shard::shared_record delivery_notes::archive(const std::string& sink,
+                                             std::uint16_t shard) const {
+  return note_at(port_, note_key(archives_prefix, sink, shard));
+}
+
+std::optional<std::uint64_t>
+delivery_notes::put_archive(const std::string& sink, std::uint16_t shard,
+                            shard::shared_record next,
+                            const std::stop_token& stop) {
+  const auto answer = port_.put_records({{note_key(archives_prefix, sink, shard),
+                        std::move(next.value), next.revision}}, stop).front();
+  if (answer.what != actors::record_board::outcome::done)
+    return std::nullopt;
+  return answer.revision;
+}
+
+void delivery_notes::request_flush(const std::string& rule) {
+  port_.records().put(std::string{flushes_prefix} + rule, random_id(),
+                      shard::put_record_command::any, {});
+}
+
+std::uint64_t delivery_notes::flush_request(const std::string& rule) const {
+  return port_.records().revision_of(std::string{flushes_prefix} + rule);
+}
+
 std::map<std::string, target_loss> delivery_notes::losses() const {
   std::map<std::string, target_loss> all;
   for (const auto& stored : port_.records().all(losses_prefix))
@@ -99,8 +128,10 @@ void delivery_notes::tidy(const std::stop_token& stop) {
       enabled.insert(connector.id);
   std::set<std::string> compared;
   std::set<std::string> keeping;
+  std::set<std::string> sinks;
   for (const auto& rule : find_all(port_.records(), subject::rule)) {
     compared.insert(rule.compared.begin(), rule.compared.end());
+    sinks.insert(rule.sinks.begin(), rule.sinks.end());
     keeping.insert(rule.keeping.begin(), rule.keeping.end());
   }
   std::vector<shard::put_record_command> writes;
@@ -114,7 +145,7 @@ void delivery_notes::tidy(const std::stop_token& stop) {
       if (!compared.contains(sink))
         loss.written = 0;
       next = record_of_loss(loss);
-    } else if (keeping.contains(sink)) {
+    } else if ((key.starts_with(archives_prefix) ? sinks : keeping).contains(sink)) {
       continue;
     }
     if (next != stored.value)
