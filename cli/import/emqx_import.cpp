@@ -12,6 +12,7 @@
 #include "cli/import/emqx_exhooks.hpp"
 #include "cli/import/emqx_rewrites.hpp"
 #include "cli/import/emqx_rules.hpp"
+#include "cli/import/emqx_s3.hpp"
 #include "cli/import/emqx_sso.hpp"
 #include "cli/import/emqx_tables.hpp"
 #include "cli/import/emqx_values.hpp"
@@ -131,6 +132,7 @@ public:
       embedded.extract(conf_);
     apply_emqx_variables(into_, environment_, conf_);
     upgrade_emqx_bridges(into_, conf_);
+    adapt_emqx_s3(into_, conf_);
     if (environment_.hides_files && !from_.has_named("cluster.hocon")
         && enabled_entries(conf_.find("authentication")).empty())
       into_.close_all(environment_.at,

@@ -136,10 +136,10 @@ void check_s3_access(const s3_options& options, const std::stop_token& stop) {
   const auto error = xml_root(response.body, "Error");
   const auto code = error ? xml_text(*error, "Code") : std::string{};
   // Storage differs in this request, so only these answers prove a fault.
-  if (response.status >= 500 ? response.status != not_implemented
-                             : code == "InvalidAccessKeyId"
-                                 || code == "SignatureDoesNotMatch"
-                                 || code == "RequestTimeTooSkewed")
+  if (response.status >= 500
+        ? response.status != not_implemented
+        : code == "InvalidAccessKeyId" || code == "SignatureDoesNotMatch"
+            || code == "RequestTimeTooSkewed")
     demand_s3_success(options, request, response);
 }
 
@@ -217,8 +217,10 @@ base::result<http_response> s3_client::ask(const std::string& key,
 }
 
 base::result<void> s3_client::put(const std::string& key, std::string body) {
-  const auto response =
-    ask(key, "", {.method = "PUT", .headers = options_.object_headers, .body = std::move(body)});
+  const auto response = ask(key, "",
+                            {.method = "PUT",
+                             .headers = options_.object_headers,
+                             .body = std::move(body)});
   if (!response)
     return response.error();
   if (response->etag.empty() && !response->body.empty()) // A gateway's page.
@@ -291,7 +293,8 @@ base::result<bool> s3_client::exists(const std::string& key) {
 }
 
 base::result<std::string> s3_client::begin_upload(const std::string& key) {
-  const auto response = ask(key, "uploads=", {.method = "POST", .headers = options_.object_headers});
+  const auto response = ask(
+    key, "uploads=", {.method = "POST", .headers = options_.object_headers});
   if (!response)
     return response.error();
   const auto root = xml_root(response->body, "InitiateMultipartUploadResult");
@@ -335,7 +338,8 @@ s3_client::finish_upload(const std::string& key, const std::string& upload,
 
 base::result<void> s3_client::abort_upload(const std::string& key,
                                            const std::string& upload) {
-  const auto response = ask(key, upload_parameter(upload), {.method = "DELETE"});
+  const auto response =
+    ask(key, upload_parameter(upload), {.method = "DELETE"});
   if (!response && response.error().kind != base::error_kind::not_found)
     return response.error();
   return {};

@@ -27,7 +27,8 @@ struct s3_options {
 };
 
 /// Asks the storage for its buckets. A key that may not list them passes.
-/// @throws failure  the storage does not answer, or refuses the key or the time.
+/// @throws failure  the storage does not answer, or refuses the key or the
+/// time.
 void check_s3_access(const s3_options& options, const std::stop_token& stop);
 
 /// Each method repeats its request after a temporary failure, and blocks until

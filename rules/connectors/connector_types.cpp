@@ -40,8 +40,8 @@ constexpr std::pair<std::string_view, std::string_view> build_options[] = {
 std::vector<connector_type> built_types() {
   std::vector<connector_type> all{mqtt_type()};
 #ifdef TROUPE_WITH_CURL
-  all.insert(all.end(),
-             {http_type(), influxdb_type(), tdengine_type(), iotdb_type(), s3_type()});
+  all.insert(all.end(), {http_type(), influxdb_type(), tdengine_type(),
+                         iotdb_type(), s3_type()});
 #endif
 #ifdef TROUPE_WITH_KAFKA
   all.insert(all.end(), {kafka_producer_type(), kafka_consumer_type()});

@@ -1,8 +1,8 @@
 #include "rules/sinks/catalog.hpp"
 
 #include "actors/routing/metadata/record_board.hpp"
-#include "base/features/oauth2.hpp"
 #include "base/features/archives.hpp"
+#include "base/features/oauth2.hpp"
 #include "devices/requests.hpp"
 #include "rules/sinks/definitions/checks.hpp"
 #include "rules/sinks/definitions/holds.hpp"

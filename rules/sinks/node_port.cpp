@@ -308,9 +308,9 @@ shard_port::waiting_limits node_port::limits_of_waiting() const {
   if (disk == nullptr)
     return limits;
   // The alarm `backlog_large` begins at half of a receiver's share.
-  const auto alarm_bytes = static_cast<std::uint64_t>(
-    disk->options().shares.of_client / 2
-    * static_cast<double>(disk->quota_bytes()));
+  const auto alarm_bytes =
+    static_cast<std::uint64_t>(disk->options().shares.of_client / 2
+                               * static_cast<double>(disk->quota_bytes()));
   limits.bytes = std::min(
     limits.bytes, std::max(alarm_bytes, std::uint64_t{1} << 20) / 4 / shards());
   if (disk->quota_space() != storage::space_level::enough

@@ -1,10 +1,9 @@
 #include "rules/connectors/s3/gzip_stream.hpp"
 
-#include <zlib.h>
-
 #include <array>
 #include <cassert>
 #include <new>
+#include <zlib.h>
 
 namespace troupe::rules::connectors {
 

@@ -95,12 +95,12 @@ s3_options s3_options_from(const boost::json::object& checked) {
   const auto port = static_cast<std::uint16_t>(integer_of(checked, "port"));
   url address{.server = parse_endpoint(host, port, "host")};
   address.https = address.server.port == 443;
-  s3_options options{
-    .http = http_options_of(checked, std::move(address)),
-    .path_style = text_of(checked, "access_method") == "path",
-    .address_settings = "host, port, region and access_method",
-    .virtual_host_advice = "set access_method = vhost, and leave the bucket "
-                           "out of host"};
+  s3_options options{.http = http_options_of(checked, std::move(address)),
+                     .path_style = text_of(checked, "access_method") == "path",
+                     .address_settings = "host, port, region and access_method",
+                     .virtual_host_advice =
+                       "set access_method = vhost, and leave the bucket "
+                       "out of host"};
   auto& http = options.http;
   if (!options.path_style && is_address(http.base.server.host))
     throw bad_setting{
@@ -189,8 +189,8 @@ private:
 } // namespace
 
 connector_type s3_type() {
-  return {"s3", "S3", s3_settings, s3_parameters, {}, 100,
-          construct<s3_connector>};
+  return {
+    "s3", "S3", s3_settings, s3_parameters, {}, 100, construct<s3_connector>};
 }
 
 } // namespace troupe::rules::connectors

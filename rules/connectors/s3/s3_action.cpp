@@ -15,9 +15,9 @@ namespace {
 sql::value with_bytes_in_base64(sql::value given, sql::arena& memory) {
   if (given.is_text() && !base::is_utf8(given.as_text()))
     return sql::make_map(
-      memory, {{"base64",
-                sql::make_text(memory, base::to_base64(given.as_text(),
-                                                       base::base64::padded))}});
+      memory, {{"base64", sql::make_text(
+                            memory, base::to_base64(given.as_text(),
+                                                    base::base64::padded))}});
   if (given.is_array()) {
     sql::array_builder items{memory, given.size()};
     for (const auto item : given.as_array())

@@ -124,8 +124,9 @@ base::result<void> object_upload::take(skip_request*& skip) {
       is_rule_confirmed_ =
         context_.port.is_newest(rule.id, rule.revision, context_.stop);
       if (!is_rule_confirmed_)
-        return base::error{base::error_kind::unavailable,
-                           "this node waits for the newest version of the rule"};
+        return base::error{
+          base::error_kind::unavailable,
+          "this node waits for the newest version of the rule"};
     }
     is_given_up = rule.stopped && batch_.records().empty();
     skip = nullptr;

@@ -36,7 +36,8 @@ bool has(const std::vector<std::string>& all, const std::string& one) {
 /// Only the type decides, so that no edit of an action drops parked records.
 bool may_park(std::string_view action) {
   const auto type = action.substr(0, action.find(':'));
-  return type != "pgsql" && type != "timescale" && type != "mysql" && !is_archive(action);
+  return type != "pgsql" && type != "timescale" && type != "mysql"
+         && !is_archive(action);
 }
 
 /// JSON cannot have the filters that are not UTF-8, so `held` has names for

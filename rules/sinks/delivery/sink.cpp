@@ -23,9 +23,9 @@ sink::sink(sink_plan plan, std::shared_ptr<sink_inbox> inbox, shard_port& port,
                         shard::sink_holder(plan_.rule->id, plan_.id)},
         *inbox_, shards));
     else
-      lanes_.push_back(std::make_unique<lane>(plan_, *inbox_, history_, port,
-                                            world, shards, (budget + i) / count,
-                                            stop_.get_token()));
+      lanes_.push_back(
+        std::make_unique<lane>(plan_, *inbox_, history_, port, world, shards,
+                               (budget + i) / count, stop_.get_token()));
   }
   inbox_->listen(
     [this](std::uint16_t shard, bool enough) {

@@ -92,8 +92,11 @@ std::optional<std::uint64_t>
 delivery_notes::put_archive(const std::string& sink, std::uint16_t shard,
                             shard::shared_record next,
                             const std::stop_token& stop) {
-  const auto answer = port_.put_records({{note_key(archives_prefix, sink, shard),
-                        std::move(next.value), next.revision}}, stop).front();
+  const auto answer = port_
+                        .put_records({{note_key(archives_prefix, sink, shard),
+                                       std::move(next.value), next.revision}},
+                                     stop)
+                        .front();
   if (answer.what != actors::record_board::outcome::done)
     return std::nullopt;
   return answer.revision;
@@ -145,7 +148,8 @@ void delivery_notes::tidy(const std::stop_token& stop) {
       if (!compared.contains(sink))
         loss.written = 0;
       next = record_of_loss(loss);
-    } else if ((key.starts_with(archives_prefix) ? sinks : keeping).contains(sink)) {
+    } else if ((key.starts_with(archives_prefix) ? sinks : keeping)
+                 .contains(sink)) {
       continue;
     }
     if (next != stored.value)
