@@ -12,6 +12,8 @@ from tests.support.access_service import ACCEPTED, TOKEN, WRONG_PASSWORD, Access
 from tests.support.api import Api, administrator
 from tests.support.broker import Broker
 from tests.support.client import Client
+from tests.support.targets.threaded_server import web_server
+from tests.support.token_service import TokenService
 from tests.support.waiting import eventually
 
 HTTP = "password_based:http"
@@ -71,6 +73,21 @@ class Backends(DataPages):
         self.read("main table", self.texts["backend.disabled"])
         self.do("act.delete", HTTP)
         self.gone(HTTP)
+
+    def test_the_form_takes_oauth2_and_keeps_its_secret(self) -> None:
+        service = self.enterContext(web_server(lambda _: (204, "")))
+        tokens = self.enterContext(TokenService())
+        self.see("authentication", "authenticators.title", "built_in_database")
+        self.click("backend.add")
+        self.choose(f"{FRONT} select", HTTP)
+        self.enter({"url": f"http://127.0.0.1:{service.port}", "oauth2": tokens.settings()})
+        self.probe_and_save()
+        self.addCleanup(self.api.delete, f"/authentication/{HTTP}")
+        self.click("act.edit", row=HTTP)
+        self.enter({"oauth2.scope": "logins"})
+        self.assertNotIn("s3cret", self.browser.run("document.body.innerHTML"))
+        self.probe_and_save()
+        self.assertTrue(any(b"scope=logins" in x.body for x in tokens.requests))
 
     def test_the_form_of_a_jwt_back_end_asks_for_its_claims(self) -> None:
         self.see("authentication", "authenticators.title", "built_in_database")

@@ -8,7 +8,7 @@ import type { Reply, RowOf } from "../replies";
 import { t } from "../texts";
 import { useAnswer } from "../useAnswer";
 import { Probe } from "./ResourceDialog";
-import { readSettings, SettingFields } from "./SettingFields";
+import { FoldedFields, readSettings } from "./SettingFields";
 import type { Json, Setting } from "./types";
 
 /** A chain is named by its path in the API. */
@@ -64,11 +64,7 @@ export function BackendDialog({ chain, of, used, done, close }: {
         <>
           <Choice label="resource.type" value={type.id} options={types.map((x) => [x.id, x.title])} choose={choose} />
           <div key={type.id}>
-            <SettingFields settings={settings.filter(isBasic)} of={before} />
-            <details>
-              <summary>{t("form.more")}</summary>
-              <SettingFields settings={settings.filter((x) => !isBasic(x))} of={before} />
-            </details>
+            <FoldedFields settings={settings} isBasic={isBasic} of={before} />
             <Probe ask={(form) => call("POST", `${chain}/test`, readSettings(form, settings, before))} />
           </div>
         </>

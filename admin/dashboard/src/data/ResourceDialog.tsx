@@ -6,7 +6,7 @@ import { Choice, Dialog } from "../parts/Dialog";
 import { Empty, Failure } from "../parts/Notice";
 import { t } from "../texts";
 import { useAnswer } from "../useAnswer";
-import { readSettings, SettingFields } from "./SettingFields";
+import { FoldedFields, readSettings } from "./SettingFields";
 import { idOf, type ConnectorType, type Json, type Kind, type Resource, type Setting } from "./types";
 
 function settingsOf(kind: Kind, type: ConnectorType): Setting[] {
@@ -102,11 +102,7 @@ export function ResourceDialog({ kind, of, use = kind, done, close }: {
         </div>
         {type ? (
           <div key={type.type}>
-            <SettingFields settings={settings.filter(isBasic)} of={before} />
-            <details>
-              <summary>{t("form.more")}</summary>
-              <SettingFields settings={settings.filter((x) => !isBasic(x))} of={before} />
-            </details>
+            <FoldedFields settings={settings} isBasic={isBasic} of={before} />
             <Probe ask={(form) => call("POST", `${kind}_probe`, readSettings(form, settings, before))} />
           </div>
         ) : <Empty>{t(catalogue.value && connectors.value ? "resource.needs_connector" : "wait")}</Empty>}

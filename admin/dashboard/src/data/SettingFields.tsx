@@ -95,3 +95,24 @@ export function readChanges(form: HTMLFormElement, settings: Setting[], of: Json
 export function SettingFields({ settings, of }: { settings: Setting[]; of: Json }) {
   return <>{settings.map((x) => <FieldInput key={x.name} field={fieldOf(x, of)} />)}</>;
 }
+
+/** The basic settings, followed by the others and by those of OAuth2 in sections that are folded. */
+export function FoldedFields({ settings, isBasic, of }: { settings: Setting[]; isBasic: (x: Setting) => boolean; of: Json }) {
+  const oauth2 = settings.filter((x) => x.name.startsWith("oauth2."));
+  const others = settings.filter((x) => !oauth2.includes(x));
+  return (
+    <>
+      <SettingFields settings={others.filter(isBasic)} of={of} />
+      <details>
+        <summary>{t("form.more")}</summary>
+        <SettingFields settings={others.filter((x) => !isBasic(x))} of={of} />
+      </details>
+      {oauth2.length > 0 && (
+        <details open={valueAt(of, "oauth2.enable") === true}>
+          <summary>{t("form.oauth2")}</summary>
+          <SettingFields settings={oauth2} of={of} />
+        </details>
+      )}
+    </>
+  );
+}
