@@ -182,12 +182,13 @@ class OneNode(Case):
             clients.append(self.enterContext(Client(int(address.split(":")[1]))).connect(name))
         self.api.put("/configs/listeners.tcp.default", {"max_connections": 9})
         self.check("config reset mqtt", {"settings": 0, "connections": 0})
-        self.check("config reset listeners.tcp.default", {"settings": 1, "connections": 0})
+        self.check("config reset listeners.tcp.default",
+                   {"settings": 1, "connections": ("at_most", 3)})
         self.check("config reset listeners.tcp.one", {"settings": 1, "connections": 1})
-        self.check("config reset all", {"settings": 3, "connections": 2})
+        self.check("config reset all", {"settings": 3, "connections": ("at_most", 3)})
         self.check("config set listeners.tcp.one.enable false", {"settings": 1, "connections": 1})
         self.check("config set listeners.tcp.one.enable true", {"settings": 0, "connections": 0})
-        self.check("config set mqtt.max_inflight 7", {"settings": 1, "connections": 0})
+        self.check("config set slow_subs.threshold 7s", {"settings": 1, "connections": 0})
         self.assertIn("mqtt.max_inflight", self.broker.ctl(
             "config", "set", "mqtt.max_inflight", "many", "--dry-run").stderr)
         self.assertIn("did you mean", self.broker.ctl(
@@ -196,6 +197,15 @@ class OneNode(Case):
             client.ping()
         self.broker.ask("config", "reset", "all")
         eventually(lambda: [x["clientid"] for x in self.api.get("/clients")["data"]] == ["stays"])
+
+    def test_no_setting_cuts_off_more_clients_than_its_dry_run_has_said(self) -> None:
+        for change in ("listeners.tcp.default.mountpoint elsewhere/",
+                       "listeners.tcp.default.namespace north"):
+            for i in range(3):
+                self.client(f"atm-{i}")
+            self.check(f"config set {change}", {"settings": 1, "connections": ("at_most", 3)})
+            self.broker.ask("config", "set", *change.split())
+            self.broker.wait_until_empty()
 
     def test_devices_jobs_files_and_the_backlog_of_a_rule(self) -> None:
         registry = Registry(self.api)
@@ -346,6 +356,9 @@ class Larger(Case):
         eventually(lambda: numbers(api.post("/preview", listener)) == {"connections": 6})
         self.check("listeners stop tcp:default", {"connections": 1})
         self.check("--node b listeners stop tcp:default", {"connections": 2})
+        # Only the files of other nodes could differ from this value.
+        self.check("config set mqtt.max_inflight 32",
+                   {"settings": 0, "connections": ("at_most", 6)})
         self.check("cluster remove c", {"connections": 3})
         self.check("cluster drain b", {"connections": 2})
         self.check("cluster rebalance", {"connections": ("at_most", 6)})

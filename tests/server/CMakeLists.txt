@@ -20,6 +20,7 @@ troupe_scripts(server TIER standard LABELS server SCRIPTS access alarms client_n
 troupe_scripts(server TIER long LABELS server SCRIPTS forwarded lenient)
 troupe_scripts(server TIER standard LABELS server SCRIPTS mass_expiry)
 troupe_scripts(server TIER standard LABELS server SCRIPTS queues)
+troupe_scripts(server TIER standard LABELS server NEEDS haproxy SCRIPTS proxy_certificates)
 also_with_long_cases(server_queues NEEDS cluster)
 also_with_long_cases(server_mass_expiry NEEDS cluster)
 troupe_scripts(server TIER standard LABELS server NEEDS root SCRIPTS space_returns)

@@ -8,7 +8,7 @@ import socket
 import subprocess
 import tempfile
 from collections.abc import Sequence
-from typing import Protocol
+from typing import Protocol, Self
 
 from scripts.free_ports import free_port
 from tests.support.java import tied
@@ -34,24 +34,12 @@ class Servers(Protocol):
     def nodes(self) -> Sequence[Server]: ...
 
 
-class Haproxy:
-    """A running load balancer for a listener that expects the PROXY protocol.
+class RunningHaproxy:
+    """HAProxy with the configuration `text`, which listens on `port`."""
 
-    @param clients  the most connections; each of them takes two file descriptors
-    """
-
-    def __init__(self, cluster: Servers, listener: str, clients: int = 100) -> None:
+    def __init__(self, port: int, text: str) -> None:
         assert HAPROXY is not None, "haproxy is not installed"
-        self.port: int = free_port()
-        text, found = re.subn(r"bind :8883", f"bind 127.0.0.1:{self.port}", EXAMPLE.read_text())
-        assert found == 1
-        text = text.replace("maxconn 100000", f"maxconn {clients}")
-        servers = "".join(
-            f"  server {x.name} 127.0.0.1:{x.port_of(listener)} port {x.http_port}\n"
-            for x in cluster.nodes)
-        text, found = re.subn(r"(?m)(^  server \w+ 192\.0\.2\.\d:8884 port 18083\n)+",
-                              servers, text)
-        assert found == 1
+        self.port = port
         self.scratch = tempfile.TemporaryDirectory(prefix="troupe-balancer-")
         self.folder = pathlib.Path(self.scratch.name)
         (self.folder / "haproxy.cfg").write_text(text)
@@ -78,8 +66,28 @@ class Haproxy:
         self.process.wait()
         self.scratch.cleanup()
 
-    def __enter__(self) -> "Haproxy":
+    def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_: object) -> None:
         self.close()
+
+
+class Haproxy(RunningHaproxy):
+    """A running load balancer for a listener that expects the PROXY protocol.
+
+    @param clients  the most connections; each of them takes two file descriptors
+    """
+
+    def __init__(self, cluster: Servers, listener: str, clients: int = 100) -> None:
+        port = free_port()
+        text, found = re.subn(r"bind :8883", f"bind 127.0.0.1:{port}", EXAMPLE.read_text())
+        assert found == 1
+        text = text.replace("maxconn 100000", f"maxconn {clients}")
+        servers = "".join(
+            f"  server {x.name} 127.0.0.1:{x.port_of(listener)} port {x.http_port}\n"
+            for x in cluster.nodes)
+        text, found = re.subn(r"(?m)(^  server \w+ 192\.0\.2\.\d:8884 port 18083\n)+",
+                              servers, text)
+        assert found == 1
+        super().__init__(port, text)

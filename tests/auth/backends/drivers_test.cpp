@@ -5,6 +5,7 @@
 #include "net/drivers/ldap_text.hpp"
 #include "net/drivers/login_gate.hpp"
 #include "net/drivers/redis_slots.hpp"
+#include "net/drivers/token_policy.hpp"
 
 #include <boost/test/unit_test.hpp>
 
@@ -144,6 +145,52 @@ BOOST_AUTO_TEST_CASE(only_a_whole_redirection_is_followed) {
   for (const auto* other :
        {"MOVED", "MOVED 16384 a:1", "MOVED 1 a", "ERR 1 a:1", "ASK 1 a:70000"})
     BOOST_TEST(target(other).empty());
+}
+
+BOOST_AUTO_TEST_CASE(a_token_serves_until_it_expires_if_its_renewal_fails) {
+  const auto start = std::chrono::steady_clock::now();
+  drivers::token_policy policy;
+  BOOST_TEST(policy.should_fetch(start));
+  policy.fetched("one", start, 400s);
+  BOOST_TEST(!policy.should_fetch(start + 299s));
+  auto now = start + 300s;
+  for (const auto pause : {1s, 2s, 4s, 8s, 10s, 10s}) {
+    BOOST_TEST(policy.should_fetch(now));
+    policy.fetch_failed(now);
+    now += pause;
+    BOOST_TEST(!policy.should_fetch(now - 1ms));
+  }
+  BOOST_TEST(policy.token(start + 399s) == "one");
+  BOOST_TEST(policy.token(start + 400s).empty());
+}
+
+BOOST_AUTO_TEST_CASE(only_the_refusal_of_the_present_token_causes_a_fetch) {
+  const auto now = std::chrono::steady_clock::now();
+  drivers::token_policy policy;
+  policy.fetched("two", now, 400s);
+  policy.refused("one");
+  BOOST_TEST(!policy.should_fetch(now));
+  policy.refused("two");
+  BOOST_TEST(policy.should_fetch(now));
+  policy.fetch_failed(now);
+  BOOST_TEST(policy.token(now).empty());
+}
+
+BOOST_AUTO_TEST_CASE(replacements_that_do_not_help_become_rare) {
+  auto now = std::chrono::steady_clock::now();
+  drivers::token_policy policy;
+  policy.fetched("token", now, 400s);
+  policy.refused("token");
+  for (const auto pause : {1s, 2s, 4s}) {
+    BOOST_TEST(policy.should_fetch(now));
+    policy.fetched("token", now, 400s);
+    policy.replacement_refused(now);
+    policy.replacement_refused(now); // of another worker
+    policy.refused("token");
+    now += pause;
+    BOOST_TEST(!policy.should_fetch(now - 1ms));
+    BOOST_TEST(policy.token(now) == "token");
+  }
 }
 
 BOOST_AUTO_TEST_SUITE_END()

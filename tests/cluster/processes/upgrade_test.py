@@ -30,6 +30,11 @@ SETTINGS = ("shards.count=4", "allow_anonymous=true", "cluster.drain_wait=0s",
 #: Calls that need the newest version, and their status once it is active.
 GATED = (("/streams", {"name": "all", "topic_filter": "all/#",
                        "limits": {"max_shard_message_bytes": "infinity"}}, 200),
+         ("/connectors", {"type": "http", "name": "crm", "url": "http://127.0.0.1:1",
+                          "enable": False, "oauth2": {"enable": False}}, 201),
+         ("/authentication",
+          {"mechanism": "password_based", "backend": "http", "url": "http://127.0.0.1:1",
+           "enable": False, "oauth2": {"enable": False}}, 200),
          ("/authentication",
           {"mechanism": "jwt", "algorithm": "hmac-based", "secret": "of the tokens",
            "name_claim": "sub", "audience": "mqtt"}, 200))
