@@ -23,7 +23,8 @@ troupe_batch(troupe_admin operations/audit/audit.cpp operations/audit/audit_chec
   operations/audit/audit_throttle.cpp operations/audit/audit_cache.cpp ctl/ctl_audit.cpp
   operations/impact.cpp operations/previews.cpp
   api/calls/calls_preview.cpp ctl/ctl_previews.cpp api/calls/calls_configs.cpp
-  api/calls/calls_settings.cpp api/setting_changes.cpp operations/node/configuration.cpp)
+  api/calls/calls_settings.cpp api/setting_changes.cpp operations/node/configuration.cpp
+  api/emqx_settings.cpp)
 troupe_batch(troupe_admin operations/clients/client_pages.cpp operations/clients/clients.cpp
   operations/clients/groups.cpp operations/access/keys.cpp operations/messages/messages.cpp
   operations/clients/subscriptions.cpp operations/clients/traces.cpp operations/access/users.cpp

@@ -69,16 +69,6 @@ constexpr auto other_effects = std::to_array<other_effect>({
    "= false also tells MQTT 5 clients that RETAIN is not available"},
 });
 
-/// A setting for which users of EMQX write 0 as "no limit" or "never", with the
-/// same in this broker.
-constexpr auto unlimited_zeros =
-  std::to_array<std::pair<const char*, const char*>>(
-    {{"mqtt.max_mqueue_len", "infinity"},
-     {"mqtt.retry_interval", "infinity"},
-     {"retainer.max_payload_size", "256MB"},
-     {"sys_topics.sys_heartbeat_interval", "disabled"},
-     {"sys_topics.sys_msg_interval", "disabled"}});
-
 /// Settings that are read without being used, although clients or targets can
 /// notice them.
 struct missing_effect {
@@ -93,12 +83,6 @@ constexpr std::string_view outbound_sections =
   "actions auth authentication authorization bridges connectors sources web";
 
 constexpr auto missing_effects = std::to_array<missing_effect>({
-  {listener_sections, "max_frame_size", "0 infinity",
-   "max_packet_size is the limit"},
-  {listener_sections, "send_timeout_close", "on true",
-   "a send timeout always closes the connection"},
-  {listener_sections, "dhfile", "",
-   "check that clients with DHE ciphers can connect"},
   {listener_sections, "client_renegotiation reuse_sessions session_tickets", "",
    "the listener has this broker's defaults for TLS sessions"},
   {outbound_sections, "ciphers depth partial_chain tls_versions versions",
@@ -127,10 +111,12 @@ void review_carried_settings(import_draft& into, const import_place& at) {
     std::erase(value, '"');
     return value;
   };
-  for (const auto& zero : unlimited_zeros)
-    if (has_listed_word("0 0s 0B 0KB 0MB", plain_value(zero.first)))
-      into.set_text(zero.first, zero.second, into.origin_of(zero.first),
-                    if_refused::omit);
+  // EMQX 4 also writes 0 for "no limit" and "never".
+  for (const auto* key :
+       {"mqtt.max_mqueue_len", "mqtt.retry_interval", "retainer.max_payload_size",
+        "sys_topics.sys_heartbeat_interval", "sys_topics.sys_msg_interval"})
+    for (const auto& own : config::meaning_in_emqx(key, plain_value(key)).settings)
+      into.set_text(own.key, own.value, into.origin_of(key), if_refused::omit);
   for (const auto& effect : other_effects)
     if (into.has(effect.key)
         && !has_listed_word(effect.same_values, plain_value(effect.key)))

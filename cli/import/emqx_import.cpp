@@ -317,25 +317,27 @@ private:
         carry_alike(path + '.' + name, x);
       return;
     }
-    constexpr std::array<std::pair<std::string_view, std::string_view>, 6>
-      renamed{{{"slow_subs.top_k_num", "slow_subs.top"},
-               {"slow_subs.expire_interval", "slow_subs.expire"},
-               {"retainer.backend.max_retained_messages",
-                "retainer.max_retained_messages"},
-               {"retainer.msg_expiry_interval", ""},
-               {"retainer.backend.storage_type", ""},
-               {"retainer.backend.type", ""}}};
-    auto key = path;
-    for (const auto& [theirs, ours] : renamed)
-      if (theirs == path)
-        key = ours;
     const bool of_mqtt = path.starts_with("mqtt.");
-    if (key.empty() || is_null(value)
+    if (is_null(value) || path == "retainer.msg_expiry_interval"
         || (of_mqtt && is_mqtt_identity_setting(path.substr(5))))
       return;
-    into_.set(key, toml_of(value), place_of(value),
-              of_mqtt && !is_mqtt_tuning(path.substr(5)) ? if_refused::close
-                                                         : if_refused::omit);
+    carry_setting(path, value,
+                  of_mqtt && !is_mqtt_tuning(path.substr(5))
+                    ? if_refused::close
+                    : if_refused::omit);
+  }
+
+  void carry_setting(const std::string& key, const hocon_value& value,
+                     if_refused refusal) {
+    const auto meaning = meaning_of(key, value);
+    if (!meaning.is_known || !meaning.refusal.empty())
+      into_.set(key, toml_of(value), place_of(value), refusal);
+    for (const auto& setting : meaning.settings) {
+      hocon_value own;
+      own.text = setting.value;
+      if (!setting.is_fallback || !into_.has(setting.key))
+        into_.set(setting.key, toml_of(own), place_of(value), refusal);
+    }
   }
 
   void set_harmless(const std::string& key, const std::string& text,
@@ -411,18 +413,9 @@ private:
       const auto* const handler = log.find(target);
       if (handler == nullptr || is_off(handler->find("enable")))
         continue;
-      if (const auto* const level = handler->find("level")) {
-        const auto& text = level->text;
-        const bool is_severe =
-          text == "critical" || text == "alert" || text == "emergency";
-        set_harmless("log.level",
-                     text == "notice" ? "info"
-                     : is_severe      ? "error"
-                                      : text,
-                     *level);
-      }
-      if (const auto* const format = handler->find("formatter"))
-        set_harmless("log.format", format->text, *format);
+      for (const std::string name : {"level", "formatter"})
+        if (const auto* const value = handler->find(name))
+          carry_setting("log.handler." + name, *value, if_refused::omit);
       if (target == "file")
         into_.leave_out(place_of(*handler),
                         "log.file is left out: the log goes to standard error "

@@ -12,45 +12,12 @@ namespace troupe::cli {
 
 namespace {
 
-/// Settings that no client notices, or that are read with another one.
-constexpr auto skipped_listener_keys =
-  std::to_array<std::string_view>({"acceptors",
-                                   "allow_log_packet_data_from",
-                                   "authentication",
-                                   "current_connections",
-                                   "enable_authn",
-                                   "id",
-                                   "name",
-                                   "parse_unit",
-                                   "running",
-                                   "tcp_backend",
-                                   "type",
-                                   "zone",
-                                   "tcp_options.active_n",
-                                   "tcp_options.buffer",
-                                   "tcp_options.recbuf",
-                                   "tcp_options.reuseaddr",
-                                   "tcp_options.send_timeout_close",
-                                   "tcp_options.sndbuf",
-                                   "ssl_options.client_renegotiation",
-                                   "ssl_options.dhfile",
-                                   "ssl_options.gc_after_handshake",
-                                   "ssl_options.hibernate_after",
-                                   "ssl_options.log_level",
-                                   "ssl_options.middlebox_comp_mode",
-                                   "ssl_options.reuse_sessions",
-                                   "ssl_options.secure_renegotiate",
-                                   "ssl_options.session_tickets",
-                                   "ssl_options.user_lookup_fun",
-                                   "websocket.check_origin_enable",
-                                   "websocket.check_origins",
-                                   "websocket.deflate_opts",
-                                   "websocket.idle_timeout",
-                                   "websocket.max_frame_size",
-                                   "websocket.proxy_address_allow",
-                                   "websocket.proxy_address_header",
-                                   "websocket.proxy_port_header",
-                                   "websocket.validate_utf8"});
+/// Settings that are read with another one, or get their note elsewhere.
+constexpr auto skipped_listener_keys = std::to_array<std::string_view>(
+  {"authentication", "enable_authn", "zone", "ssl_options.session_tickets",
+   "websocket.check_origin_enable", "websocket.check_origins",
+   "websocket.idle_timeout", "websocket.proxy_address_allow",
+   "websocket.proxy_address_header", "websocket.proxy_port_header"});
 
 /// Settings with the same name here, without which access would be wider.
 constexpr auto restricting_listener_keys = std::to_array<std::string_view>(
@@ -72,7 +39,8 @@ bool is_listener_tuning(std::string_view key) {
   constexpr auto others = std::to_array<std::string_view>(
     {"max_connections", "proxy_protocol_timeout",
      "ssl_options.handshake_timeout", "ssl_options.honor_cipher_order",
-     "websocket.compress", "websocket.mqtt_piggyback"});
+     "ssl_options.dhfile", "websocket.compress", "websocket.max_frame_size",
+     "websocket.mqtt_piggyback"});
   return key.ends_with("_rate") || key.ends_with("_burst")
          || key.starts_with("tcp_options.") || key.starts_with("limiter.")
          || is_among(others, key);
@@ -179,7 +147,14 @@ private:
       into_.leave_out(place_of(value),
                       key_of(key) + " is left out: " + std::string{why});
     };
-    if (is_among(restricting_listener_keys, key) || key == "enabled") {
+    const auto meaning =
+      meaning_of(std::string{config::any_listener} + key, value);
+    if (meaning.needs_nothing())
+      return;
+    if (!meaning.refusal.empty() && is_listener_tuning(key)) {
+      into_.leave_out(place_of(value), key_of(key) + " has no effect: "
+                                         + std::string{meaning.refusal});
+    } else if (is_among(restricting_listener_keys, key) || key == "enabled") {
       set(key == "enabled" ? "enable" : key, toml_of(value), value);
     } else if (is_among(restricting_listener_texts, key)) {
       set(key, config::quoted(value.text), value);
@@ -294,7 +269,9 @@ private:
       return;
     for (const auto& member : mqtt->members) {
       const auto& key = member.key;
-      if (key == "strict_mode")
+      const auto meaning = meaning_of("mqtt." + key, member.value);
+      if (key == "strict_mode"
+          || meaning.needs_nothing())
         continue;
       const auto path = "zones." + listener_.zone + ".mqtt." + key;
       const bool is_tuning = is_mqtt_tuning(key);

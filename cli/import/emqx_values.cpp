@@ -72,6 +72,14 @@ std::vector<std::string> texts_of(const hocon_value& value) {
   return texts;
 }
 
+config::emqx_meaning meaning_of(std::string_view key,
+                                const hocon_value& value) {
+  auto text = is_on(&value) ? "true" : is_off(&value) ? "false" : value.text;
+  for (const auto& item : value.items)
+    text += (text.empty() ? "" : ",") + (item.text.empty() ? "?" : item.text);
+  return config::meaning_in_emqx(key, value.members.empty() ? text : "?");
+}
+
 std::string toml_of(const hocon_value& value) {
   if (value.what == hocon_value::kind::list)
     return config::print(config::text_list{texts_of(value)});

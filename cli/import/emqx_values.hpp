@@ -5,6 +5,7 @@
 
 #include "cli/import/hocon.hpp"
 #include "cli/import/import_rule.hpp"
+#include "config/emqx_keys.hpp"
 
 #include <algorithm>
 #include <string>
@@ -31,6 +32,8 @@ bool has_precondition(const hocon_value& entry);
 std::string text_or(const hocon_value* value, std::string_view otherwise);
 /// The items of a list, or the parts of a text between its commas.
 std::vector<std::string> texts_of(const hocon_value& value);
+/// What the table of EMQX's keys says about a setting.
+config::emqx_meaning meaning_of(std::string_view key, const hocon_value& value);
 /// The value in TOML notation. Numbers and booleans have no quotes.
 std::string toml_of(const hocon_value& value);
 /// Likewise for a duration, where EMQX reads a bare number as milliseconds.

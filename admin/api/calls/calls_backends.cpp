@@ -4,6 +4,7 @@
 #include "admin/api/calls/calls.hpp"
 #include "admin/api/chain_handlers.hpp"
 #include "admin/api/driver_fields.hpp"
+#include "admin/api/emqx_settings.hpp"
 #include "admin/operations/clients/clients.hpp"
 #include "config/text.hpp"
 #include "server/broker.hpp"
@@ -44,15 +45,14 @@ api_result show_settings(api_server& api, const api_request& /*request*/) {
 
 api_result change_settings_of_chain(api_server& api,
                                     const api_request& request) {
-  const auto before = show_settings(api, request);
-  for (const std::string key : {"deny_action", "cache"})
-    if (const auto* given = request.body.as_object().if_contains(key);
-        given != nullptr && *given != before.body->at(key))
-      return api_result::failure(
-        400, "BAD_REQUEST",
-        key
-          + " cannot be changed here: omit it, and change [auth.acl] with "
-            "PUT /configs/auth.acl");
+  auto others = request.body.as_object();
+  others.erase("no_match");
+  others.erase("no_match_is_auto");
+  if (!others.empty())
+    if (auto set =
+          set_section(api, request, "authorization.", others, &show_settings);
+        set.status != 200)
+      return set;
   auto changed = of_acl<&handlers::set_no_match>(api, request);
   return changed.status == 204 ? show_settings(api, request)
                                : std::move(changed);
@@ -114,8 +114,8 @@ constexpr api_field settings_fields[] = {
   boolean("no_match_is_auto",
           "Whether no_match is not set, so that a client with an allow rule of "
           "its own is denied all else; it is read-only"),
-  text("deny_action", "The setting auth.acl.deny_action; it is read-only here"),
-  any("cache", "The cache settings of [auth.acl]; they are read-only here"),
+  text("deny_action", "The setting auth.acl.deny_action"),
+  any("cache", "The cache settings of [auth.acl]"),
 };
 constexpr api_field settings_body = object(settings_fields);
 
@@ -238,7 +238,7 @@ constexpr api_call calls[] = {
   lenient_route(get, "/authorization/settings",
                 "Show the settings of authorization", &show_settings,
                 settings_shown),
-  lenient_route(put, "/authorization/settings", "Set no_match on all nodes",
+  lenient_route(put, "/authorization/settings", "Change the settings of authorization on all nodes",
                 &change_settings_of_chain, settings_changed, &settings_body),
   lenient_route(post, "/authorization/node_cache/reset",
                 "Empty the caches of the ACL sources",

@@ -2,6 +2,7 @@
 
 #include "admin/api/all_nodes.hpp"
 #include "admin/api/calls/calls.hpp"
+#include "admin/api/emqx_settings.hpp"
 #include "admin/api/setting_changes.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node/configuration.hpp"
@@ -87,11 +88,8 @@ api_result change_section(api_server& api, const api_request& request) {
                         &show_section);
   if (!request.body.is_object())
     return to_api(ops::invalid("the body has to be an object with settings"));
-  const auto prefix = name == "global_zone" ? "" : name + '.';
-  json::object values;
-  for (auto& x : server::with_dotted_keys(request.body.get_object()))
-    values[prefix + std::string{x.key()}] = std::move(x.value());
-  return set_settings(api, request, std::move(values), false, &show_section);
+  return set_section(api, request, name == "global_zone" ? "" : name + '.',
+                     request.body.get_object(), &show_section);
 }
 
 api_result show_schema(api_server& api, const api_request& request) {

@@ -2,8 +2,10 @@
 
 #include "admin/api/all_nodes.hpp"
 #include "admin/api/calls/calls.hpp"
+#include "admin/api/emqx_settings.hpp"
 #include "admin/api/setting_changes.hpp"
 #include "admin/operations/node/listeners.hpp"
+#include "config/emqx_keys.hpp"
 #include "config/schema.hpp"
 #include "server/broker.hpp"
 #include "server/settings/shared_settings.hpp"
@@ -214,12 +216,15 @@ api_result show_listener(api_server& api, const api_request& request) {
 
 using refusal = std::optional<api_result>;
 
-/// Without what answers add, and what only tunes EMQX's own machinery.
-json::object settings_in(json::object body) {
-  for (const auto* key : {"id", "type", "name", "status", "node_status",
-                          "running", "current_connections", "acceptors"})
-    body.erase(key);
-  return server::with_dotted_keys(body);
+/// By their keys within the listener's section.
+base::result<json::object> settings_in(const json::object& body) {
+  const auto all = own_settings(std::string{config::any_listener}, body, {});
+  if (!all)
+    return all;
+  json::object values;
+  for (const auto& x : *all)
+    values[x.key().substr(config::any_listener.size())] = x.value();
+  return values;
 }
 
 api_result no_object() {
@@ -241,6 +246,8 @@ api_result create_listener(api_server& api, const api_request& request) {
       "type has to be tcp, ssl, ws, wss or unix, and name has 1 to 64 "
       "lower-case letters, digits, - and single _");
   const auto values = settings_in(*body);
+  if (!values)
+    return to_api(values.error());
   auto no = change_settings(
     api, request,
     [&](server::broker& of, server::changed_settings& all) -> refusal {
@@ -248,7 +255,7 @@ api_result create_listener(api_server& api, const api_request& request) {
         return api_result::failure(400, "ALREADY_EXISTS",
                                    "there is a listener " + id
                                      + " already: change it with PUT");
-      all.create(section, values);
+      all.create(section, *values);
       return std::nullopt;
     });
   return no ? std::move(*no) : describe(api, request, id);
@@ -271,6 +278,8 @@ api_result change_listener(api_server& api, const api_request& request) {
                                "the type and the name of a listener cannot be "
                                "changed: create a new listener instead");
   const auto values = settings_in(*body);
+  if (!values)
+    return to_api(values.error());
   auto no = change_settings(
     api, request,
     [&](server::broker& of, server::changed_settings& all) -> refusal {
@@ -281,7 +290,7 @@ api_result change_listener(api_server& api, const api_request& request) {
         all.laid_over(of.api_settings().configured(), mistakes), section);
       if (!now)
         return no_such_listener();
-      all.change(section, differing_values(values, *now));
+      all.change(section, differing_values(*values, *now));
       return std::nullopt;
     });
   return no ? std::move(*no) : describe(api, request, id);

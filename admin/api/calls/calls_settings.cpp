@@ -3,6 +3,7 @@
 #include "admin/api/all_nodes.hpp"
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
+#include "admin/api/emqx_settings.hpp"
 #include "admin/api/setting_changes.hpp"
 #include "admin/operations/audit/audit_log.hpp"
 #include "admin/operations/node/configuration.hpp"
@@ -58,21 +59,8 @@ api_result change_retainer(api_server& api, const api_request& request) {
     return api_result::failure(
       400, "BAD_REQUEST",
       "max_payload_size has to be a size such as 1MB, not an object");
-  const auto body = server::with_dotted_keys(request.body.as_object());
-  json::object wanted;
-  for (const std::string_view key :
-       {"enable", "max_payload_size", "msg_expiry_interval",
-        "backend.max_retained_messages"})
-    if (const auto* x = body.if_contains(key))
-      wanted[key.substr(key.find('.') + 1)] = *x;
-  auto no = change_settings(
-    api, request, [&](server::broker& of, server::changed_settings& all) {
-      all.change("retainer",
-                 differing_values(
-                   wanted, *server::values_of(of.settings(), "retainer")));
-      return std::nullopt;
-    });
-  return no ? std::move(*no) : show_retainer(api, request);
+  return set_section(api, request, "retainer.", request.body.as_object(),
+                     &show_retainer);
 }
 
 api_result change_rewrites(api_server& api, const api_request& request) {
