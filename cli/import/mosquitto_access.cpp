@@ -1,5 +1,6 @@
 #include "cli/import/mosquitto_access.hpp"
 
+#include "cli/import/mosquitto_dynsec.hpp"
 #include "cli/import/mosquitto_rules.hpp"
 
 #include <map>
@@ -22,6 +23,10 @@ public:
       named_(named) {}
 
   void run() {
+    for (const auto& listener : listeners_)
+      review_dynamic_security(*listener.from, listener.section());
+    if (listeners_.empty())
+      review_dynamic_security({}, "listeners.tcp.default");
     carry_users();
     if (!listeners_.empty()) {
       carry_logins();
@@ -43,11 +48,28 @@ private:
       (named_.main != nullptr ? *named_.main : from_.named().front()).name};
   }
 
-  /// The listener's own `password_file` or `acl_file`, or else the broker's.
-  const mosquitto_option* security(const mosquitto_listener& listener,
-                                   std::string_view option) const {
+  /// The listener's own option, or else the broker's.
+  const mosquitto_option* find(const mosquitto_listener& listener,
+                               std::string_view option) const {
     const auto* const own = listener.options.find(option);
     return own != nullptr ? own : conf_.options.find(option);
+  }
+
+  /// The `password_file` or `acl_file`. That of dynamic security is both.
+  const mosquitto_option* security(const mosquitto_listener& listener,
+                                   std::string_view option) const {
+    const auto* const dynamic = find(listener, dynamic_security_option);
+    return dynamic != nullptr ? dynamic : find(listener, option);
+  }
+
+  void review_dynamic_security(const mosquitto_listener& listener,
+                               const std::string& section) {
+    const auto* const dynamic = find(listener, dynamic_security_option);
+    for (const std::string other : {"acl_file", "mount_point", "password_file"})
+      if (dynamic != nullptr && find(listener, other) != nullptr)
+        into_.close(section, dynamic->at,
+                    "dynamic security cannot be carried over together with "
+                      + other + "; import each alone, and merge the results");
   }
 
   bool takes_anonymous(const mosquitto_listener& listener) const {
@@ -58,7 +80,7 @@ private:
   }
 
   void carry_users() {
-    passwords_ = conf_.options.find("password_file");
+    passwords_ = security({}, "password_file");
     for (const auto& listener : listeners_)
       if (passwords_ == nullptr && !listener.names_by_certificate())
         passwords_ = security(*listener.from, "password_file");
@@ -68,7 +90,9 @@ private:
     users_ = passwords_ == nullptr
                ? *named_.passwords
                : from_.find(passwords_->value, passwords_->at.file);
-    if (users_)
+    if (users_ && is_dynamic_security(users_->text))
+      import_dynamic_users(into_, *users_);
+    else if (users_)
       into_.add_users(users_->text, users_->name, {});
     else
       into_.leave_out(passwords_->at,
@@ -141,7 +165,7 @@ private:
       view.anonymous = view.anonymous || takes_anonymous(*x.from);
     }
     if (listeners_.empty())
-      if (const auto* const acl = conf_.options.find("acl_file");
+      if (const auto* const acl = security({}, "acl_file");
           acl != nullptr || named_.acl != nullptr) {
         const auto file = acl == nullptr ? named_.acl->name : acl->value;
         named_at.emplace(file, acl == nullptr ? whole_file() : acl->at);
@@ -155,7 +179,12 @@ private:
         all[0].listeners.clear(); // the rules apply to every listener
       const auto& at = named_at.at(name);
       if (const auto file = from_.find(name, at.file)) {
-        import_mosquitto_rules(into_, *file, all);
+        if (!is_dynamic_security(file->text))
+          import_mosquitto_rules(into_, *file, all);
+        else if (all[0].mount_point.empty())
+          import_dynamic_rules(into_, *file, all[0].listeners);
+        else
+          into_.decide_otherwise(false);
       } else {
         into_.decide_otherwise(false);
         into_.leave_out(

@@ -145,7 +145,19 @@ private:
   }
 
   void take(const std::string& word, const mosquitto_option& x) {
-    if (word == "connection") {
+    const bool is_plugin =
+      word == "plugin" || word == "auth_plugin" || word == "global_plugin";
+    if (is_plugin)
+      dynamic_by_ = x.value.contains("mosquitto_dynamic_security") ? word : "";
+    if (is_plugin && !dynamic_by_.empty())
+      return; // It does nothing without the option below.
+    if (!dynamic_by_.empty() && word.ends_with("_opt_config_file")) {
+      const bool is_own = conf_.per_listener && dynamic_by_ != "global_plugin";
+      if (is_own && listener_ == none)
+        listener_ = default_listener(x.at);
+      (is_own ? conf_.listeners[listener_].options : conf_.options)
+        .put(dynamic_security_option, x);
+    } else if (word == "connection") {
       bridge_ = true;
       into_.leave_out(x.at,
                       "the bridge " + x.value
@@ -222,6 +234,8 @@ private:
   std::size_t default_ = none;  ///< without a line `listener`
   bool default_is_explicit_ = false;
   bool bridge_ = false;
+  /// The option that has loaded the last plugin, if that is dynamic security.
+  std::string dynamic_by_;
 };
 
 } // namespace

@@ -11,6 +11,10 @@
 
 namespace troupe::cli {
 
+/// The name under which the file of the plugin for dynamic security is an
+/// option. No line of a file has such a name.
+inline constexpr const char* dynamic_security_option = "dynamic security";
+
 /// An option as it was written last.
 struct mosquitto_option {
   std::string value;

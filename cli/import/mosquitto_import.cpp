@@ -2,6 +2,7 @@
 
 #include "base/ascii.hpp"
 #include "cli/import/mosquitto_access.hpp"
+#include "cli/import/mosquitto_dynsec.hpp"
 #include "cli/import/mosquitto_rules.hpp"
 #include "config/text.hpp"
 
@@ -172,6 +173,10 @@ public:
 
   void run() {
     for (const auto& file : from_.named()) {
+      if (is_dynamic_security(file.text)) {
+        named_.acl = named_.passwords = &file;
+        continue;
+      }
       auto& slot = is_mosquitto_acl(file.text) ? named_.acl
                    : is_passwords(file.text)   ? named_.passwords
                                                : named_.main;
@@ -233,6 +238,7 @@ private:
       if (std::any_of(known.begin(), known.end(), is)
           || std::find(special.begin(), special.end(), name) != special.end()
           || name.starts_with("plugin_opt_") || name.starts_with("auth_opt_")
+          || name == dynamic_security_option
           || name == "auth_plugin_deny_special_chars")
         continue;
       const auto* const why =
