@@ -19,6 +19,7 @@ troupe_cold_batch(troupe_cli import/env_file.cpp import/compose_file.cpp
   import/emqx4_resources.cpp import/emqx4_rule_engine.cpp import/emqx_schemas.cpp
   import/tar_reader.cpp import/mnesia_backup.cpp import/emqx_archive.cpp
   import/emqx_tables.cpp import/embedded_files.cpp import/emqx_s3.cpp
+  import/emqx_acl_tables.cpp import/emqx_namespaces.cpp import/mosquitto_dynsec.cpp
   import/import_accounts.cpp import/import_draft.cpp import/import_rule.cpp
   import/import_files.cpp import/mosquitto_import.cpp import/mosquitto_listeners.cpp
   import/mosquitto_access.cpp import/mosquitto_rules.cpp ca_files.cpp

@@ -40,7 +40,8 @@ std::string emqx_key_of(const std::string& key, const json::object& given) {
   if (enable != nullptr && emqx_text_of(*enable) == "false")
     return {};
   // EMQX calls its only file `default`, or leaves the name out.
-  const auto name = key.starts_with("log.file.default.") ? 16 : key.find('.', 4);
+  const auto name =
+    key.starts_with("log.file.default.") ? 16 : key.find('.', 4);
   return "log.handler" + key.substr(name);
 }
 
@@ -68,9 +69,9 @@ base::result<json::object> own_settings(const std::string& prefix,
       continue;
     }
     if (!meaning.refusal.empty() && refusals.size() < refusals_bytes_max)
-      refusals += (refusals.empty() ? "" : "; ") + server::printable(key)
-                  + ": this value cannot be honoured: "
-                  + std::string{meaning.refusal};
+      refusals +=
+        (refusals.empty() ? "" : "; ") + server::printable(key)
+        + ": this value cannot be honoured: " + std::string{meaning.refusal};
     for (const auto& setting : meaning.settings)
       if (setting.value == text && !setting.is_fallback && !text.empty())
         values[setting.key] = entry.value();

@@ -22,6 +22,8 @@ std::uint64_t unpacked_bytes_max(const std::string& path) {
 }
 
 std::string below_top_folder(const std::filesystem::path& path) {
+  if (path.parent_path().parent_path().filename() == "ns")
+    return "ns/" + path.parent_path().filename().string();
   const auto is_table = path.parent_path().filename() == "mnesia";
   return std::string{is_table ? table_folder : ""} + path.filename().string();
 }
@@ -76,7 +78,9 @@ void emqx_archive::scan(
 emqx_archive::emqx_archive(std::string path) : path_(std::move(path)) {
   std::set<std::string> names;
   scan([&](const std::string& name, const byte_source& content) {
-    if (!names.insert(name).second)
+    if (name.starts_with("ns/"))
+      namespaces_.insert(name.substr(3));
+    else if (!names.insert(name).second)
       throw std::runtime_error("the archive has this file twice");
     if (name.starts_with(table_folder))
       tables_[name.substr(table_folder.size())] = has_mnesia_rows(content);
@@ -97,20 +101,23 @@ void emqx_archive::read(const std::string& table, std::string_view fields,
                         const mnesia_visitor& visit) const {
   if (!tables_.contains(table))
     return;
-  scan([&](const std::string& name, const byte_source& content) {
-    if (name != std::string{table_folder} + table)
-      return true;
-    std::size_t rows = 0;
-    try {
-      read_mnesia_backup(content, table, fields, [&](auto row) {
-        visit(row);
-        ++rows;
-      });
-    } catch (const std::runtime_error& why) {
-      throw std::runtime_error("row " + std::to_string(rows + 1) + ": "
-                               + why.what() + "; export the data again");
-    }
-    return false;
+  std::size_t rows = 0;
+  const auto open = [&](const std::function<void(const byte_source&)>& use) {
+    scan([&](const std::string& name, const byte_source& content) {
+      if (name != std::string{table_folder} + table)
+        return true;
+      try {
+        use(content);
+      } catch (const std::runtime_error& why) {
+        throw std::runtime_error("row " + std::to_string(rows + 1) + ": "
+                                 + why.what() + "; export the data again");
+      }
+      return false;
+    });
+  };
+  read_mnesia_backup(open, table, fields, [&](auto row) {
+    visit(row);
+    ++rows;
   });
 }
 

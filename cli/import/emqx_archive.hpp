@@ -5,6 +5,7 @@
 #include "cli/import/mnesia_backup.hpp"
 
 #include <map>
+#include <set>
 
 namespace troupe::cli {
 
@@ -23,6 +24,11 @@ public:
   const std::string& settings() const { return settings_; }
   /// Whether each table has rows, by its name.
   const std::map<std::string, bool>& tables() const { return tables_; }
+  bool has_rows(const std::string& table) const {
+    return tables_.contains(table) && tables_.at(table);
+  }
+  /// The namespaces that have settings of their own, such as rules.
+  const std::set<std::string>& namespaces() const { return namespaces_; }
 
   /// Does nothing if the table is missing. See `read_mnesia_backup`.
   /// @throws std::runtime_error  also from `visit`, with the table and the row
@@ -38,6 +44,7 @@ private:
   std::string path_;
   std::string settings_;
   std::map<std::string, bool> tables_;
+  std::set<std::string> namespaces_;
 };
 
 } // namespace troupe::cli

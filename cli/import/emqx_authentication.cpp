@@ -129,7 +129,8 @@ void carry_hash_algorithm(import_draft& into, const hocon_value& database) {
 /// @param database  null if the configuration has no built-in database
 void carry_users(import_draft& into, const import_files& from,
                  const hocon_value* database, const std::string& chain,
-                 std::vector<import_file> exports) {
+                 std::vector<import_file> exports,
+                 emqx_namespaces& namespaces) {
   const auto key = database == nullptr ? std::optional{user_key::user_name}
                                        : key_of_users(*database);
   auth::import_options options;
@@ -157,7 +158,7 @@ void carry_users(import_draft& into, const import_files& from,
       };
       emqx_database wanted{chain, *key, hashes.value(), is("name", "plain")};
       wanted.hashes.is_unsalted = is("salt_position", "disable");
-      import_emqx_users(into, *archive, wanted);
+      import_emqx_users(into, *archive, wanted, namespaces);
     }
     // The table is newer than the file that has filled it.
     if (const auto* const path = database->find("bootstrap_file");
@@ -183,7 +184,8 @@ void carry_users(import_draft& into, const import_files& from,
 void import_emqx_authentication(import_draft& into, const import_files& from,
                                 const hocon_value& conf,
                                 const std::vector<emqx_listener>& listeners,
-                                std::vector<import_file> exports) {
+                                std::vector<import_file> exports,
+                                emqx_namespaces& namespaces) {
   const auto global = enabled_entries(conf.find("authentication"));
   authenticators all = global;
   for (const auto& listener : listeners)
@@ -259,7 +261,7 @@ void import_emqx_authentication(import_draft& into, const import_files& from,
     if (has_users) {
       into.ask_for_users();
       carry_users(into, from, database, chain_with(database, listeners),
-                  std::move(exports));
+                  std::move(exports), namespaces);
     }
   } else if (!listeners.empty()) {
     into.set("allow_anonymous", "true", whole_file);

@@ -2,6 +2,7 @@
 // EMQX's authentication chains and the users of its built-in database.
 
 #include "cli/import/emqx_listeners.hpp"
+#include "cli/import/emqx_namespaces.hpp"
 
 #include <vector>
 
@@ -14,6 +15,7 @@ namespace troupe::cli {
 void import_emqx_authentication(import_draft& into, const import_files& from,
                                 const hocon_value& conf,
                                 const std::vector<emqx_listener>& listeners,
-                                std::vector<import_file> exports);
+                                std::vector<import_file> exports,
+                                emqx_namespaces& namespaces);
 
 } // namespace troupe::cli

@@ -1,5 +1,6 @@
 #include "cli/import/emqx_authorization.hpp"
 
+#include "cli/import/emqx_acl_tables.hpp"
 #include "cli/import/emqx_backends.hpp"
 #include "cli/import/emqx_rules.hpp"
 #include "cli/import/emqx_tables.hpp"
@@ -16,10 +17,12 @@ class authorization_importer {
 public:
   authorization_importer(import_draft& into, const import_files& from,
                          const std::vector<emqx_listener>& listeners,
-                         const import_file* acl_file)
+                         const import_file* acl_file,
+                         const emqx_namespaces& namespaces)
     : into_(into),
       from_(from),
       listeners_(listeners),
+      namespaces_(namespaces),
       unused_file_(acl_file) {}
 
   void run(const hocon_value& conf) {
@@ -57,12 +60,7 @@ private:
             "emqx ctl data export to the command");
     if (type != "file")
       return carry_backend(source, type);
-    if (has_file_ && backend_follows_file_)
-      into_.deny_the_rest(
-        place_of(source),
-        "a second ACL file cannot follow another source: merge the files");
-    if (!std::exchange(has_file_, true) && !backend_types_.empty())
-      into_.add_backend("[[authorization.sources]]\ntype = \"file\"\n");
+    begin_file(source);
     if (has_precondition(source))
       into_.deny_the_rest(
         place_of(source),
@@ -73,6 +71,16 @@ private:
                         {&listeners_, rules->line});
     else
       carry_file(text_or(source.find("path"), "acl.conf"), place_of(source));
+  }
+
+  /// Puts acl.toml next in the chain.
+  void begin_file(const hocon_value& source) {
+    if (has_file_ && backend_follows_file_)
+      into_.deny_the_rest(
+        place_of(source),
+        "a second ACL file cannot follow another source: merge the files");
+    if (!std::exchange(has_file_, true) && !backend_types_.empty())
+      into_.add_backend("[[authorization.sources]]\ntype = \"file\"\n");
   }
 
   void carry_backend(const hocon_value& source, const std::string& type) {
@@ -102,8 +110,17 @@ private:
                                  "the precondition of this authorization "
                                  "source cannot be carried over");
     into_.add_built_in_acl();
-    import_emqx_acl_rows(into_, *from_.archive(), listeners_);
-    backend_follows_file_ = has_file_;
+    const bool is_file_first = has_file_;
+    if (import_emqx_acl_tables(into_, *from_.archive(), listeners_, namespaces_,
+                               is_file_first)) {
+      if (backend_follows_file_)
+        into_.close_all(place_of(source),
+                        "acl.toml has rules of the built-in database, and is "
+                        "asked before a source that precedes them in EMQX");
+      else
+        begin_file(source);
+    }
+    backend_follows_file_ = is_file_first;
   }
 
   /// @param at  the place that refers to the file
@@ -133,6 +150,7 @@ private:
   import_draft& into_;
   const import_files& from_;
   const std::vector<emqx_listener>& listeners_;
+  const emqx_namespaces& namespaces_;
   const import_file* unused_file_;
   std::set<std::string> backend_types_;
   bool has_file_ = false;
@@ -144,9 +162,11 @@ private:
 void import_emqx_authorization(import_draft& into, const import_files& from,
                                const hocon_value* conf,
                                const std::vector<emqx_listener>& listeners,
-                               const import_file* acl_file) {
+                               const import_file* acl_file,
+                               const emqx_namespaces& namespaces) {
   if (conf != nullptr) {
-    authorization_importer{into, from, listeners, acl_file}.run(*conf);
+    authorization_importer{into, from, listeners, acl_file, namespaces}.run(
+      *conf);
   } else if (acl_file != nullptr) {
     into.decide_otherwise(false);
     import_emqx_rules(into, *acl_file, {});

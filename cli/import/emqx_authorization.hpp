@@ -2,6 +2,7 @@
 // EMQX's section `authorization`: its sources in their order, and `no_match`.
 
 #include "cli/import/emqx_listeners.hpp"
+#include "cli/import/emqx_namespaces.hpp"
 
 #include <vector>
 
@@ -13,6 +14,7 @@ namespace troupe::cli {
 void import_emqx_authorization(import_draft& into, const import_files& from,
                                const hocon_value* conf,
                                const std::vector<emqx_listener>& listeners,
-                               const import_file* acl_file);
+                               const import_file* acl_file,
+                               const emqx_namespaces& namespaces);
 
 } // namespace troupe::cli

@@ -69,13 +69,15 @@ std::string address_of_term(const erlang_term& term) {
   return text.str().erase(0, 1);
 }
 
-/// A network is `{First, Last, Bits}`, and a pattern `{Compiled, Text}`.
+/// A network is `{First, Last, Bits}`, and an older pattern `{Compiled, Text}`.
 std::string banned_name(std::string_view kind, const erlang_term& who) {
   if (kind == "peerhost" && who.what == erlang_term::kind::tuple)
     return address_of_term(who);
   if (kind == "peerhost_net" && who.items.size() == 3)
     return address_of_term(who.items[0]) + '/' + who.items[2].text;
-  return expect_term(kind.ends_with("_re") ? expect_pair(who)[1] : who,
+  return expect_term(kind.ends_with("_re") && !who.items.empty()
+                       ? expect_pair(who)[1]
+                       : who,
                      erlang_term::kind::text)
     .text;
 }

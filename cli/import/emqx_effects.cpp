@@ -113,9 +113,11 @@ void review_carried_settings(import_draft& into, const import_place& at) {
   };
   // EMQX 4 also writes 0 for "no limit" and "never".
   for (const auto* key :
-       {"mqtt.max_mqueue_len", "mqtt.retry_interval", "retainer.max_payload_size",
-        "sys_topics.sys_heartbeat_interval", "sys_topics.sys_msg_interval"})
-    for (const auto& own : config::meaning_in_emqx(key, plain_value(key)).settings)
+       {"mqtt.max_mqueue_len", "mqtt.retry_interval",
+        "retainer.max_payload_size", "sys_topics.sys_heartbeat_interval",
+        "sys_topics.sys_msg_interval"})
+    for (const auto& own :
+         config::meaning_in_emqx(key, plain_value(key)).settings)
       into.set_text(own.key, own.value, into.origin_of(key), if_refused::omit);
   for (const auto& effect : other_effects)
     if (into.has(effect.key)

@@ -10,6 +10,7 @@
 #include "cli/import/emqx_deliveries.hpp"
 #include "cli/import/emqx_effects.hpp"
 #include "cli/import/emqx_exhooks.hpp"
+#include "cli/import/emqx_namespaces.hpp"
 #include "cli/import/emqx_rewrites.hpp"
 #include "cli/import/emqx_rules.hpp"
 #include "cli/import/emqx_s3.hpp"
@@ -140,6 +141,7 @@ public:
                       "container may have a cluster.hocon that does");
     if (from_.archive() != nullptr)
       review_archive(*from_.archive());
+    emqx_namespaces namespaces{into_, conf_, from_.archive()};
     for (const auto& [name, value] : conf_.members)
       carry_root(name, value);
     const bool has_settings = conf_.file != nullptr;
@@ -153,9 +155,11 @@ public:
       carry_lifetimes();
       import_emqx_sso(into_, from_, conf_);
     }
-    import_emqx_authentication(into_, from_, conf_, listeners, users_);
+    import_emqx_authentication(into_, from_, conf_, listeners, users_,
+                               namespaces);
+    namespaces.finish();
     import_emqx_authorization(into_, from_, has_settings ? &conf_ : nullptr,
-                              listeners, acl_);
+                              listeners, acl_, namespaces);
     import_emqx_ban_file(into_, from_, conf_);
     if (from_.archive() != nullptr)
       import_emqx_ban_tables(into_, *from_.archive());
@@ -302,7 +306,8 @@ private:
                                    + " is left out: it has no counterpart in "
                                      "this broker");
     for (const auto& [section, member] : restricting_features)
-      if (section == name && enabled_entries(value.find(member)).empty())
+      if (section == name && enabled_entries(value.find(member)).empty()
+          && !is_in_use(value.find("post_auth_tns_expression")))
         return;
     into_.close_all(at, "the section " + name
                           + " has no counterpart in this broker and may "

@@ -270,8 +270,7 @@ private:
     for (const auto& member : mqtt->members) {
       const auto& key = member.key;
       const auto meaning = meaning_of("mqtt." + key, member.value);
-      if (key == "strict_mode"
-          || meaning.needs_nothing())
+      if (key == "strict_mode" || meaning.needs_nothing())
         continue;
       const auto path = "zones." + listener_.zone + ".mqtt." + key;
       const bool is_tuning = is_mqtt_tuning(key);

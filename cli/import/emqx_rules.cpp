@@ -201,6 +201,8 @@ private:
       is_short ? std::vector<import_rule>(1) : read_action(parts[2]);
     std::vector<import_rule> rules;
     for (auto& condition : read_condition(parts[1])) {
+      if (context_.among != nullptr)
+        condition = intersection(condition, {*context_.among, {}});
       if (!condition.unsupported.empty()) {
         into_.leave_out(at_, condition.unsupported + " cannot be carried over"
                                + (allow_ ? "; this rule allows nothing to the "
@@ -419,6 +421,11 @@ void import_emqx_rules(import_draft& into, const import_file& file,
       known.is_version_4 = true;
   for (const auto& term : terms)
     acl_rule_importer{into, known, term, place(term.line)}.run();
+}
+
+void import_emqx_rule(import_draft& into, const erlang_term& rule,
+                      const emqx_acl_context& context, const import_place& at) {
+  acl_rule_importer{into, context, rule, at}.run();
 }
 
 void import_emqx_acl_row(import_draft& into, const erlang_term& rule,

@@ -16,6 +16,8 @@ struct emqx_acl_context {
   std::size_t first_line = 1;
   /// The file is known to be of EMQX 4.
   bool is_version_4 = false;
+  /// If not null, the rules apply only to its `users` or `clients`.
+  const import_rule* among = nullptr;
 };
 
 /// Whether a text is an acl.conf.
@@ -29,6 +31,10 @@ import_topic emqx4_filter(const std::string& text);
 /// @throws std::runtime_error  the text has a syntax error
 void import_emqx_rules(import_draft& into, const import_file& file,
                        const emqx_acl_context& context);
+
+/// Likewise for one rule.
+void import_emqx_rule(import_draft& into, const erlang_term& rule,
+                      const emqx_acl_context& context, const import_place& at);
 
 /// Likewise for a rule of the built-in database, in the form of acl.conf.
 /// @throws std::runtime_error  the rule is malformed

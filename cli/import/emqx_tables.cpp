@@ -1,7 +1,5 @@
 #include "cli/import/emqx_tables.hpp"
 
-#include "cli/import/emqx_rules.hpp"
-
 #include <algorithm>
 #include <array>
 #include <stdexcept>
@@ -10,15 +8,13 @@ namespace troupe::cli {
 
 namespace {
 
-constexpr auto* unknown_row_shape =
-  "it does not have the form of EMQX 5.3 to 5.8";
-
 /// What to do about a table, by a part of its name; empty if it is read.
 constexpr auto table_advice =
   std::to_array<std::pair<std::string_view, std::string_view>>(
     {{"scram", "give its users passwords with troupe passwd"},
      {emqx_user_table, ""},
      {emqx_acl_table, ""},
+     {emqx_namespace_table, ""},
      {"emqx_banned", ""},
      {"emqx_admin", "create dashboard users with troupe ctl user create"},
      {"emqx_app", "create API keys with troupe ctl api-key create"},
@@ -46,20 +42,6 @@ std::string set_credential(auth::imported_user& user, const std::string& stored,
   return {};
 }
 
-/// Who the key of an ACL row is, in the form of acl.conf.
-erlang_term owner_of_rows(const erlang_term& key) {
-  using kind = erlang_term::kind;
-  if (key.what == kind::number && key.text == "0")
-    return {kind::atom, "all", {}};
-  const auto parts = expect_pair(key);
-  if (parts[0].text != "1" && parts[0].text != "2")
-    throw std::runtime_error(unknown_row_shape);
-  return {kind::tuple,
-          {},
-          {{kind::atom, parts[0].text == "1" ? "username" : "clientid", {}},
-           expect_term(parts[1], kind::text)}};
-}
-
 } // namespace
 
 const erlang_term& expect_term(const erlang_term& term,
@@ -76,33 +58,45 @@ std::span<const erlang_term, 2> expect_pair(const erlang_term& term) {
 }
 
 void import_emqx_users(import_draft& into, const emqx_archive& archive,
-                       const emqx_database& database) {
+                       const emqx_database& database,
+                       emqx_namespaces& namespaces) {
   constexpr std::size_t notes_max = 20;
   constexpr auto text = erlang_term::kind::text;
-  const auto file = archive.path() + ':' + emqx_user_table;
+  auto file = archive.path() + ':' + emqx_namespace_user_table;
   std::size_t rows = 0;
   std::size_t of_others = 0;
   std::size_t unusable = 0;
   const auto add = [&](std::span<const erlang_term> row) {
     auth::imported_user user;
     user.line = ++rows;
-    const auto id = expect_pair(row[0]);
+    // The key is `{Chain, Name}`, after the namespace in the table of those.
+    const auto& key = expect_term(row[0], erlang_term::kind::tuple).items;
+    if (key.size() != row.size() - 2)
+      throw std::runtime_error(unknown_row_shape);
+    const auto id = std::span{key}.last(2);
     if (id[0].text != database.chain) {
       ++of_others;
       return;
     }
     user.who.name = expect_term(id[1], text).text;
     user.who.superuser = row[3].is_atom("true");
-    const auto problem = set_credential(
+    auto problem = set_credential(
       user, expect_term(row[1], text).text,
       database.hashes.is_unsalted ? "" : expect_term(row[2], text).text,
       database);
+    if (problem.empty())
+      problem = namespaces.place(user.who, database.key,
+                                 key.size() == 3 ? key[0].text : "");
     if (!problem.empty() && ++unusable <= notes_max)
       into.leave_out({file, rows},
                      "the user " + user.who.name + " is left out: " + problem);
     if (!problem.empty() || !into.add_user(std::move(user), file, database.key))
       into.mark_incomplete_logins();
   };
+  archive.read(emqx_namespace_user_table,
+               "user_id password_hash salt is_superuser extra", add);
+  file = archive.path() + ':' + emqx_user_table;
+  rows = 0;
   archive.read(emqx_user_table, "user_id password_hash salt is_superuser", add);
   if (unusable > notes_max)
     into.leave_out({file}, std::to_string(unusable - notes_max)
@@ -112,25 +106,12 @@ void import_emqx_users(import_draft& into, const emqx_archive& archive,
                              + " are left out: " + std::to_string(of_others));
 }
 
-void import_emqx_acl_rows(import_draft& into, const emqx_archive& archive,
-                          const std::vector<emqx_listener>& listeners) {
-  using kind = erlang_term::kind;
-  import_place at{archive.path() + ':' + emqx_acl_table};
-  archive.read(emqx_acl_table, "who rules", [&](auto row) {
-    ++at.line;
-    erlang_term rule{kind::tuple, {}, {{}, owner_of_rows(row[0]), {}, {}}};
-    for (const auto& stored : expect_term(row[1], kind::list).items) {
-      if (stored.items.size() != 3)
-        throw std::runtime_error(unknown_row_shape);
-      rule.items[0] = stored.items[0];
-      rule.items[2] = stored.items[1];
-      rule.items[3] = {kind::list, {}, {stored.items[2]}};
-      import_emqx_acl_row(into, rule, {&listeners}, at);
-    }
-  });
-}
-
 void note_other_emqx_tables(import_draft& into, const emqx_archive& archive) {
+  for (const auto& name : archive.namespaces())
+    into.leave_out({archive.path()},
+                   "the own settings of the namespace " + name
+                     + ", such as its rules and connectors, are left out; "
+                       "create them again as the head office");
   for (const auto& table : archive.tables()) {
     const auto* const advice = std::find_if(
       table_advice.begin(), table_advice.end(), [&table](const auto& x) {

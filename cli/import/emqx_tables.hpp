@@ -1,13 +1,19 @@
 #pragma once
-// The tables of an export of EMQX 5. emqx_bans has those of bans.
+// The tables of an export of EMQX 5 and 6. emqx_bans and emqx_acl_tables
+// have those of bans and ACL rules.
 
 #include "cli/import/emqx_archive.hpp"
-#include "cli/import/emqx_listeners.hpp"
+#include "cli/import/emqx_namespaces.hpp"
 
 namespace troupe::cli {
 
 inline constexpr const char* emqx_user_table = "emqx_authn_mnesia";
 inline constexpr const char* emqx_acl_table = "emqx_acl";
+inline constexpr const char* emqx_namespace_table = "emqx_mt_config";
+inline constexpr const char* emqx_namespace_user_table = "emqx_authn_mnesia_ns";
+inline constexpr const char* emqx_namespace_acl_table = "emqx_acl_ns";
+inline constexpr const char* unknown_row_shape =
+  "it does not have the form of EMQX 5.3 to 6.3";
 
 /// The built-in authenticator whose users are wanted.
 struct emqx_database {
@@ -18,12 +24,11 @@ struct emqx_database {
 };
 
 void import_emqx_users(import_draft& into, const emqx_archive& archive,
-                       const emqx_database& database);
+                       const emqx_database& database,
+                       emqx_namespaces& namespaces);
 
-void import_emqx_acl_rows(import_draft& into, const emqx_archive& archive,
-                          const std::vector<emqx_listener>& listeners);
-
-/// Adds a note for each table whose rows the import does not read.
+/// Adds a note for each table and namespace whose content the import does not
+/// read.
 void note_other_emqx_tables(import_draft& into, const emqx_archive& archive);
 
 /// @throws std::runtime_error  the term is of another kind

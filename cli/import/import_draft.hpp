@@ -111,6 +111,11 @@ public:
   /// Adds an administrator's key, unless there is one with this ID.
   /// @returns false if a line of `api_key.bootstrap_file` cannot have it.
   bool add_api_key(const std::string& id, const std::string& secret);
+  /// Adds a tenant for users, unless there is one of this name.
+  /// @param limits  from `server::tenant_config::to_record`
+  void add_tenant(const std::string& name, const std::string& limits) {
+    accounts_.add_record("tenant", name, name + ' ' + limits);
+  }
   /// Gives the listener's clients a tenant. `settle` grants the head office to
   /// the other listeners, whose clients saw all topics before.
   void set_tenant(const std::string& section, const std::string& name,

@@ -1,8 +1,14 @@
 #include "cli/import/mnesia_backup.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <cassert>
+#include <format>
+#include <functional>
+#include <map>
+#include <set>
 #include <stdexcept>
+#include <vector>
 
 namespace troupe::cli {
 
@@ -32,6 +38,16 @@ public:
     if (!rest_.empty())
       throw std::runtime_error("a record has bytes after its end");
     return whole;
+  }
+
+  /// The bytes of a tuple's second item, or none if it is no such tuple.
+  std::string_view key() {
+    if (number(2) != (131U << 8U | 104U) || number(1) < 2)
+      return {};
+    term(1);
+    const auto start = rest_;
+    term(1);
+    return start.substr(0, start.size() - rest_.size());
   }
 
 private:
@@ -83,6 +99,9 @@ private:
                   std::to_string(static_cast<std::int32_t>(number(4))));
     case 110: // SMALL_BIG_EXT
       return big_integer();
+    case 70: // NEW_FLOAT_EXT
+      return leaf(kind::number,
+                  std::format("{:.0f}", std::bit_cast<double>(number(8))));
     case 100: // ATOM_EXT
     case 118: // ATOM_UTF8_EXT
       return leaf(kind::atom, take(number(2)));
@@ -156,31 +175,73 @@ std::string fields_of_schema(const erlang_term& schema) {
   return names;
 }
 
-} // namespace
+/// The hashes of the keys that may have several records.
+std::set<std::size_t> repeated_keys(const byte_source& source) {
+  std::vector<std::size_t> hashes;
+  std::string item;
+  try {
+    open_disk_log(source);
+    while (next_log_item(source, item))
+      hashes.push_back(std::hash<std::string_view>{}(term_decoder{item}.key()));
+  } catch (const std::runtime_error&) {
+    return {}; // The second reading fails too, and knows the row.
+  }
+  std::ranges::sort(hashes);
+  std::set<std::size_t> repeated;
+  for (std::size_t i = 1; i < hashes.size(); ++i)
+    if (hashes[i] == hashes[i - 1])
+      repeated.insert(hashes[i]);
+  return repeated;
+}
 
-void read_mnesia_backup(const byte_source& source, std::string_view table,
-                        std::string_view fields, const mnesia_visitor& visit) {
+void read_last_rows(const byte_source& source, std::string_view table,
+                    std::string_view fields,
+                    const std::set<std::size_t>& repeated,
+                    const mnesia_visitor& visit) {
   const auto width =
     static_cast<std::size_t>(std::count(fields.begin(), fields.end(), ' ')) + 2;
   bool has_schema = false;
+  std::map<std::string, std::string> held; // items by their keys
   std::string item;
   open_disk_log(source);
   while (next_log_item(source, item)) {
     const auto term = term_decoder{item}.run();
     const std::span parts{term.items};
-    if (has_schema && parts.size() == width && parts[0].is_atom(table)) {
-      visit(parts.subspan(1));
+    if (has_schema && (parts.size() == width || parts.size() == 2)
+        && parts[0].is_atom(table)) {
+      const auto key = term_decoder{item}.key();
+      if (parts.size() == 2)
+        held.erase(std::string{key});
+      else if (repeated.contains(std::hash<std::string_view>{}(key)))
+        held[std::string{key}] = item;
+      else
+        visit(parts.subspan(1));
     } else if (!has_schema && parts.size() == 3 && parts[0].is_atom("schema")
                && parts[1].is_atom(table)) {
       has_schema = true;
       if (fields_of_schema(term) != fields)
-        throw std::runtime_error("its fields are not those of EMQX 5.3 to 5.8");
+        throw std::runtime_error("its fields are not those of EMQX 5.3 to 6.3");
     } else if (has_schema || parts.empty() || !parts[0].is_atom("log_header")) {
       throw std::runtime_error("a record is no row of this table");
     }
   }
   if (!has_schema)
     throw std::runtime_error("the table's schema is missing");
+  for (const auto& last : held) {
+    const auto term = term_decoder{last.second}.run();
+    visit(std::span{term.items}.subspan(1));
+  }
+}
+
+} // namespace
+
+void read_mnesia_backup(const mnesia_opener& open, std::string_view table,
+                        std::string_view fields, const mnesia_visitor& visit) {
+  std::set<std::size_t> repeated;
+  open([&](const byte_source& source) { repeated = repeated_keys(source); });
+  open([&](const byte_source& source) {
+    read_last_rows(source, table, fields, repeated, visit);
+  });
 }
 
 bool has_mnesia_rows(const byte_source& source) {

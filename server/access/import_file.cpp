@@ -78,11 +78,17 @@ imported_record imported_key(std::string_view text) {
 }
 
 /// The other broker had no share of the storage for these clients.
-imported_record imported_tenant(std::string_view name) {
-  if (!auth::is_tenant_name(name))
-    return std::unexpected{std::string{auth::tenant_name_help}};
+imported_record imported_tenant(std::string_view text) {
+  const auto name = text.substr(0, text.find(' '));
+  const auto tenant = name == text
+                        ? tenant_config{.storage_percent = "100"}
+                        : tenant_config::from_record(text.substr(name.size()));
+  if (!base::is_tenant_name(name))
+    return std::unexpected{std::string{base::tenant_name_help}};
+  if (!tenant || !tenant->limits())
+    return std::unexpected{"the limits of the tenant are not valid"};
   return new_record(auth::tenant_records, std::string{name},
-                    tenant_config{.storage_percent = "100"}.to_record());
+                    tenant->to_record());
 }
 
 imported_record imported_line(std::string_view line) {

@@ -40,7 +40,9 @@ void read_table(std::string_view bytes) {
   for (const auto& table : tables)
     read_or_refuse([&] {
       cli::read_mnesia_backup(
-        source_of(bytes), table[0], table[1], [&](auto row) {
+        [bytes](const auto& read) { read(source_of(bytes)); }, table[0],
+        table[1],
+        [&](auto row) {
           if (row.size() != (table[0] == "emqx_acl" ? 2U : 5U))
             broken("a row has the fields of its table");
           if (!cli::has_mnesia_rows(source_of(bytes)))
