@@ -174,8 +174,8 @@ std::string token_source::take(const std::string& refused,
   auto token = policy_.token(clock::now());
   if (token.empty() && last_fetch_.what != outcome::kind::done) {
     const std::string from = "the OAuth2 token service fails: ";
-    throw failure{last_fetch_.what, from + last_fetch_.reason,
-                  from + last_fetch_.for_log()};
+    throw missing_token{last_fetch_.what, from + last_fetch_.reason,
+                        from + last_fetch_.for_log()};
   }
   if (token.empty() || (token == refused && policy_.is_refused()))
     throw refused_token();

@@ -59,12 +59,16 @@ inline constexpr auto oauth2_settings = joined(
           "oauth2.ssl.log_level", "oauth2.ssl.hibernate_after",
           "oauth2.ssl.middlebox_comp_mode", "oauth2.ssl.partial_chain"));
 
+/// The token service fails. The kind is never `rejected`, because no message or
+/// client is to blame.
+struct missing_token : failure {
+  using failure::failure;
+};
+
 /// Has the token of one definition, for all of its workers. Thread-safe. It has
 /// no thread of its own: the first caller that needs a new token fetches it,
 /// and the others go on with the old one, or else wait for the result.
-///
-/// Its calls throw `failure`, but never one that is `rejected`, because no
-/// message or client is to blame for a missing token.
+/// Its calls throw `missing_token`, or another `failure`.
 class token_source {
 public:
   /// Sends nothing yet.

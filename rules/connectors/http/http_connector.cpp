@@ -1,5 +1,7 @@
 #include "rules/connectors/http/http_connector.hpp"
 
+#include "net/drivers/oauth2.hpp"
+
 namespace troupe::rules::connectors {
 namespace {
 
@@ -25,12 +27,25 @@ public:
                std::span<const record> what, std::stop_token stop) override {
     const auto& requests = static_cast<const http_action&>(of);
     std::size_t taken = 0;
+    bool lacks_token = false;
     const auto send_all = [&] {
-      while (taken < what.size())
-        taken += requests.send_first(client(), sink, what.subspan(taken), stop);
+      try {
+        while (taken < what.size())
+          taken +=
+            requests.send_first(client(), sink, what.subspan(taken), stop);
+      } catch (const missing_token&) {
+        lacks_token = true;
+        throw;
+      }
     };
     auto result = watched(send_all, secrets_with(requests));
     result.taken = taken;
+    // As culprits of an outage, the records do not become dead letters, even if
+    // others have just succeeded. After progress, the first failure is
+    // harmless.
+    if (lacks_token && taken == 0)
+      for (std::size_t index = 0; index < what.size(); ++index)
+        result.culprits.push_back(index);
     return result;
   }
 

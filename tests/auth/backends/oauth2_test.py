@@ -37,6 +37,7 @@ class Case(InFolder):
         self.refused: list[Request] = []
         self.together: threading.Barrier | None = None
         self.fault: int | None = None
+        self.missing: set[str] = set()
 
     def answer(self, request: Request) -> Answer:
         if self.fault or not self.tokens.accepts(request):
@@ -45,7 +46,9 @@ class Case(InFolder):
                 self.together.wait(PATIENCE)
             return self.fault or 401, f"who is {request.headers.get('authorization')}?"
         fields = json.loads(request.body)
-        if request.target == "/records":
+        if request.target in self.missing:
+            return 404, ""
+        if request.target.startswith("/records"):
             self.arrived.append(fields["n"])
         denies = fields.get("password") == "wrong" or fields.get("topic") == "vault"
         return 200, json.dumps({"result": "deny" if denies else "allow"})
@@ -64,11 +67,11 @@ class Case(InFolder):
         return {"type": "http", "name": "crm", "url": self.url + "/records",
                 "oauth2": self.tokens.settings(**oauth2)}
 
-    def sink(self, **oauth2: object) -> Sink:
+    def sink(self, path: str = "", **oauth2: object) -> Sink:
         made = Sink(self.operator, "http", "crm")
         made.create(self.connector(**oauth2),
-                    {"parameters": {}, "resource_opts": {"dead_letter_after": "1s"}},
-                    "SELECT payload.n AS n")
+                    {"parameters": {"path": path}, "resource_opts": {"dead_letter_after": "1s"}},
+                    "SELECT payload.n AS n, payload.to AS branch")
         return made
 
     def wait_for_records(self, count: int) -> None:
@@ -131,6 +134,26 @@ class Actions(Case):
         self.assertGreater(time.monotonic() - began, 1 + 2, "it pauses between the attempts")
         self.tokens.fault = None
         self.wait_for_records(20)
+        self.assertEqual([], sink.stored_dead_letters())
+
+    @long_tier
+    def test_a_parked_record_is_not_blamed_for_a_missing_token(self) -> None:
+        self.missing = {"/records/closed"}
+        sink = self.sink("/${branch}")
+        sink.publish({"n": 0, "to": "closed"}, {"n": 1, "to": "closed"})
+        numbers = itertools.count(2)
+
+        def is_parked_for_long() -> bool:
+            sink.publish({"n": next(numbers), "to": "open"})
+            return "parked" in sink.trouble() and sink.metrics()["retried"] > 12
+        eventually(is_parked_for_long, sink.state)
+        sink.publish({"n": (last := next(numbers)), "to": "open"})
+        eventually(lambda: last in self.arrived)
+        self.tokens.fault = 503, ""
+        self.tokens.revoke()
+        eventually(lambda: len(self.tokens.requests) >= 4, sink.state)
+        self.tokens.fault, self.missing = None, set()
+        self.wait_for_records(last + 1)
         self.assertEqual([], sink.stored_dead_letters())
 
     def test_neither_service_can_show_a_secret_by_repeating_it(self) -> None:
