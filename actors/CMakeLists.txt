@@ -2,7 +2,8 @@
 troupe_library(actor_logic DEPENDS troupe::shard troupe::net troupe::auth troupe::devices)
 troupe_precompile(troupe_actor_logic library)
 target_link_libraries(troupe_actor_logic PRIVATE troupe_re2)
-troupe_batch(troupe_actor_logic clients/access/topic_rewrites.cpp clients/access/stored_rewrites.cpp)
+troupe_batch(troupe_actor_logic clients/access/topic_rewrites.cpp clients/access/stored_rewrites.cpp
+  clients/access/held_filters.cpp)
 troupe_hot_batch(troupe_actor_logic clients/login/auth_exchange.cpp clients/connection/end_reasons.cpp
   options/listener_options.cpp clients/login/login_connect.cpp clients/login/login.cpp
   clients/login/login_registry.cpp clients/connection/output.cpp clients/access/permissions.cpp

@@ -118,7 +118,7 @@ troupe_batch(troupe_admin api/v4/accounts.cpp api/v4/adapter.cpp api/v4/forwardi
   http/dashboard_folder.cpp http/manual_site.cpp)
 troupe_batch(troupe_admin move/client_list.cpp move/handover.cpp move/move_operations.cpp
   move/moved_queue.cpp move/remote_session.cpp move/return_sessions.cpp move/take_sessions.cpp
-  move/session_users.cpp
-  api/calls/calls_move.cpp ctl/ctl_move.cpp
+  move/session_users.cpp move/arrivals.cpp move/listed_filters.cpp move/list_survey.cpp
+  api/calls/calls_move.cpp ctl/ctl_move.cpp ctl/ctl_move_run.cpp
   move/link_hold.cpp move/remote_nodes.cpp
   move/move_check.cpp move/retained_copy.cpp ctl/ctl_move_preparation.cpp)

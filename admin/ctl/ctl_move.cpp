@@ -1,21 +1,16 @@
 #include "admin/ctl/ctl_move.hpp"
 
 #include "admin/ctl/ctl_files.hpp"
-#include "admin/move/client_list.hpp"
+#include "admin/ctl/ctl_move_run.hpp"
 #include "admin/move/move_operations.hpp"
-#include "base/text_file.hpp"
 #include "server/text/json_fields.hpp"
 #include "server/text/table.hpp"
 #include "server/text/text.hpp"
 
 #include <boost/algorithm/string/join.hpp>
 
-#include <cerrno>
+#include <algorithm>
 #include <cstdio>
-#include <cstring>
-#include <filesystem>
-#include <unistd.h>
-#include <unordered_map>
 
 namespace troupe::admin {
 
@@ -26,176 +21,29 @@ namespace json = boost::json;
 using server::number_in;
 using server::text_in;
 
-constexpr std::size_t batch_size = 500;
-constexpr std::size_t named_max = 10; ///< of the clients without a session
-/// For more clients, a list of all subscriptions costs the other broker less.
-constexpr std::size_t asked_singly_max = 200;
-
-/// One run of a command for a list. Its methods throw `ctl_failure`.
-class list_run {
-public:
-  list_run(const ctl_exchange& ask, json::object with, std::string_view action)
-    : ask_{ask},
-      with_{std::move(with)},
-      file_{text_in(with_, "file")} {
-    with_["action"] = action;
-    std::string bytes;
-    if (const auto failure =
-          read_bytes_into(bytes, file_, std::size_t{1} << 28))
-      throw ctl_failure{*failure};
-    const auto decoded = base::decode_text(
-      std::move(bytes), {text_in(with_, "encoding"), base::named_with::option});
-    const auto name = std::filesystem::path{file_}.stem().string();
-    auto list =
-      decoded ? move::read_client_list(decoded->text, server::printable(name))
-              : decoded.error();
-    if (!list)
-      throw ctl_failure{server::exit_configuration,
-                        file_ + ": " + list.error().message};
-    branches_ = std::move(*list);
-    for (const auto& branch : branches_)
-      for (const auto& id : branch.second)
-        subscriptions_[id];
-  }
-
-  void read_subscriptions() {
-    const auto add = [this](const json::value& rows) {
-      for (const auto& row : rows.as_array())
-        if (const auto at =
-              subscriptions_.find(text_in(row.as_object(), "clientid"));
-            at != subscriptions_.end())
-          if (auto line = json::serialize(row) + '\n';
-              at->second.find(line) == std::string::npos) // Pages may overlap.
-            at->second += line;
-      return !rows.as_array().empty();
-    };
-    if (subscriptions_.size() <= asked_singly_max) {
-      json::object part;
-      auto& ids = part["devices"].emplace_array();
-      for (const auto& client : subscriptions_)
-        ids.emplace_back(client.first);
-      add(step("subscriptions", part));
-      return;
-    }
-    for (int page = 1; add(step("subscriptions", {{"page", page}})); ++page)
-      show("read page " + std::to_string(page)
-           + " of the other broker's subscriptions");
-  }
-
-  /// Changes nothing.
-  void check() {
-    for (const auto& branch : branches_)
-      for (std::size_t i = 0; i < branch.second.size(); i += batch_size)
-        here_[branch.first] +=
-          step("check", batch_at(branch.second, i)).to_number<std::uint64_t>();
-  }
-
-  /// Appends, because the other broker no longer has what earlier runs took.
-  std::string save_subscriptions() const {
-    auto path = text_in(with_, "save");
-    if (path.empty())
-      path = file_ + ".subscriptions.jsonl";
-    const std::unique_ptr<std::FILE, int (*)(std::FILE*)> out(
-      std::fopen(path.c_str(), "a"), std::fclose);
-    for (const auto& branch : branches_)
-      for (std::size_t i = 0; out && i < branch.second.size(); ++i)
-        std::fputs(subscriptions_.at(branch.second[i]).c_str(), out.get());
-    if (!out || std::fflush(out.get()) != 0 || std::ferror(out.get()) != 0
-        || (::fsync(::fileno(out.get())) != 0 && errno != EINVAL))
-      throw ctl_failure{server::exit_configuration,
-                        path + " cannot be written: " + std::strerror(errno)
-                          + "; name another file with --save"};
-    return path;
-  }
-
-  /// Counts each branch, and hands its clients over if there is a `report`.
-  void go_through_branches(json::object* report) {
-    for (const auto& [name, ids] : branches_) {
-      step("begin",
-           {{"branch", name}, {"listed", ids.size()}, {"here", here_[name]}});
-      for (std::size_t i = 0; report && i < ids.size(); i += batch_size) {
-        auto batch = batch_at(ids, i);
-        batch["branch"] = name;
-        add_to(*report, step("hand over", batch).as_object());
-        show(name + ": " + std::to_string(std::min(i + batch_size, ids.size()))
-             + " of " + std::to_string(ids.size()) + " clients");
-      }
-    }
-  }
-
-private:
-  json::value step(std::string_view name, json::object fields) const {
-    for (const auto& field : with_)
-      fields[field.key()] = field.value();
-    fields["step"] = name;
-    auto answer = ask_(fields);
-    if (auto* why = std::get_if<ctl_failure>(&answer)) {
-      if (name == "hand over")
-        why->text += "\nThe hand-over is incomplete. Run the command again "
-                     "before the clients connect.";
-      throw ctl_failure{*why};
-    }
-    return std::get<json::value>(std::move(answer));
-  }
-
-  json::object batch_at(const std::vector<std::string>& ids,
-                        std::size_t first) const {
-    json::object batch;
-    auto& devices = batch["devices"].emplace_array();
-    std::string rows;
-    for (auto i = first; i < std::min(first + batch_size, ids.size()); ++i) {
-      devices.emplace_back(ids[i]);
-      rows += subscriptions_.at(ids[i]);
-    }
-    if (!rows.empty())
-      rows.pop_back();
-    std::ranges::replace(rows, '\n', ',');
-    batch["text"] = '[' + rows + ']';
-    return batch;
-  }
-
-  static void add_to(json::object& report, const json::object& batch) {
-    for (auto& sum : report)
-      if (sum.value().is_number())
-        sum.value() =
-          number_in(report, sum.key()) + number_in(batch, sum.key());
-    for (const auto& id : batch.at("no_session_ids").as_array())
-      if (auto& ids = report.at("no_session_ids").as_array();
-          ids.size() < named_max)
-        ids.push_back(id);
-    for (const auto& one : batch.at("errors").as_array()) {
-      show(text_in(one.as_object(), "clientid") + ": "
-           + text_in(one.as_object(), "error"));
-      report.at("errors").as_array().push_back(one);
-    }
-  }
-
-  static void show(const std::string& line) {
-    std::fputs((server::printable(line) + '\n').c_str(), stderr);
-  }
-
-  const ctl_exchange& ask_;
-  json::object with_;
-  std::string file_;
-  move::client_list branches_;
-  /// For each client of the list, as lines of JSON.
-  std::unordered_map<std::string, std::string> subscriptions_;
-  std::map<std::string, std::uint64_t> here_; ///< by branch
-};
+constexpr std::size_t named_max = 10; ///< of the unknown clients
 
 std::string print_report(const json::value& answer) {
   const auto& report = answer.as_object();
-  auto text = "Sessions moved: " + text_in(report, "moved") + ", with "
-              + text_in(report, "messages")
-              + " messages. Moved before: " + text_in(report, "already")
-              + ". Without a session: " + text_in(report, "no_session")
-              + ". Failed: " + text_in(report, "failed") + ".\n";
-  if (const auto ids = server::texts_in(report, "no_session_ids"); !ids.empty())
-    text += "Neither broker has a session for these client IDs, so check their "
-            "spelling: "
+  const bool is_dry_run = report.contains("to_move");
+  auto text =
+    (is_dry_run ? "Clients to move: " + text_in(report, "to_move")
+                : "Sessions moved: " + text_in(report, "moved") + ", with "
+                    + text_in(report, "messages") + " messages")
+    + ". Moved before: " + text_in(report, "already") + ". Without a session: "
+    + text_in(report, "no_session") + ". Unknown: " + text_in(report, "unknown")
+    + (is_dry_run ? ". Would fail: " : ". Failed: ") + text_in(report, "failed")
+    + ".\n";
+  if (auto ids = server::texts_in(report, "unknown_ids"); !ids.empty()) {
+    ids.resize(std::min(ids.size(), named_max));
+    text += "Neither broker knows these client IDs, so check their spelling: "
             + server::printable(boost::algorithm::join(ids, ", "))
-            + (number_in(report, "no_session") > ids.size() ? ", and more.\n"
-                                                            : ".\n");
+            + (number_in(report, "unknown") > ids.size()
+                 ? ", and more, which --json lists.\n"
+                 : ".\n");
+  }
+  if (is_dry_run)
+    text += "This was a dry run, so nothing has changed.\n";
   if (number_in(report, "dead_letters") != 0)
     text += "Dead letters: " + text_in(report, "dead_letters")
             + "; see troupe ctl dead-letters show sessions.\n";
@@ -205,18 +53,34 @@ std::string print_report(const json::value& answer) {
   return text;
 }
 
+std::string print_other_broker(const json::object& other) {
+  const auto link = text_in(other, "link_error");
+  const auto text = link.empty()
+                      ? "The link works.\n"
+                      : "The link is down: " + server::printable(link) + ".\n";
+  if (other.contains("api_error"))
+    return text + "What waits at the other broker is not known: "
+           + server::printable(text_in(other, "api_error")) + ".\n";
+  return text + "Still at the other broker: " + text_in(other, "sessions")
+         + " sessions, " + text_in(other, "delayed") + " delayed messages, and "
+         + text_in(other, "link_queue") + " messages for the link.\n";
+}
+
 std::string print_branches(const json::value& answer) {
-  server::table rows({"branch", "devices", "here", "other broker", "failed",
-                      "last action", "updated"});
+  server::table rows({"branch", "devices", "here", "other broker", "no session",
+                      "unknown", "failed", "last action", "updated"});
   for (const auto& one : answer.at("branches").as_array()) {
     std::vector<std::string> cells;
-    for (const auto& field : one.as_object())
-      cells.push_back(text_in(one.as_object(), field.key()));
+    for (const auto* key : {"name", "devices", "here", "there", "no_session",
+                            "unknown", "failed", "last_action", "updated_at"})
+      cells.push_back(text_in(one.as_object(), key));
     rows.add(std::move(cells));
   }
   const auto& all = answer.as_object();
+  const auto* other = all.if_contains("other_broker");
   return rows.text() + text_in(all, "here") + " of " + text_in(all, "devices")
-         + " devices are on this broker.\n";
+         + " devices are on this broker.\n"
+         + (other != nullptr ? print_other_broker(other->as_object()) : "");
 }
 
 void write_reply(const json::value& answer, bool as_json,
@@ -230,27 +94,31 @@ void write_reply(const json::value& answer, bool as_json,
 template <bool Takes>
 int hand_over_list(const ctl_exchange& ask, const json::object& with,
                    bool as_json) try {
-  list_run run{ask, with, Takes ? "take" : "back"};
-  json::object report{{"moved", 0},
-                      {"already", 0},
-                      {"no_session", 0},
-                      {"failed", 0},
-                      {"messages", 0},
-                      {"dead_letters", 0},
-                      {"errors", json::array{}},
-                      {"no_session_ids", json::array{}}};
+  const bool is_dry_run = text_in(with, "dry_run") == "true";
+  move_run run{ask, with, Takes ? "take" : "back"};
   if (Takes)
     run.read_subscriptions();
   run.check();
-  if (Takes)
-    report["saved"] = run.save_subscriptions();
-  run.go_through_branches(&report);
+  run.remember(Takes);
+  const auto saved = Takes && !is_dry_run ? run.save_subscriptions() : "";
+  auto report = run.go_through_branches();
+  if (!saved.empty())
+    report["saved"] = saved;
   write_reply(report, as_json, print_report);
-  if (number_in(report, "failed") == 0)
-    return server::exit_success;
-  return tell_failure({server::exit_failure,
-                       "some sessions have not moved; remove the causes, and "
-                       "run the command again before these clients connect"});
+  if (number_in(report, "failed") != 0)
+    return tell_failure(
+      {server::exit_failure,
+       "some sessions cannot move yet; remove the causes, and "
+       "run the command again before these clients connect"});
+  if (number_in(report, "unknown") != 0
+      && text_in(with, "ignore_unknown") != "true")
+    return tell_failure({server::exit_failure,
+                         "some client IDs are unknown; correct them, or add "
+                         "--ignore-unknown if their devices are offline and "
+                         "keep no session"});
+  if (Takes && !is_dry_run)
+    run.remember(false);
+  return server::exit_success;
 } catch (const ctl_failure& why) {
   return tell_failure(why);
 }
@@ -263,14 +131,20 @@ int show_branches(const ctl_exchange& ask, const json::object& with,
       return tell_failure(*why);
   }
   if (with.contains("file")) {
-    list_run run{ask, with, "count"};
+    move_run run{ask, with, "count"};
     run.check();
-    run.go_through_branches(nullptr);
+    run.go_through_branches();
   }
-  const auto answer = ask({});
-  if (const auto* why = std::get_if<ctl_failure>(&answer))
-    return tell_failure(*why);
-  write_reply(std::get<json::value>(answer), as_json, print_branches);
+  const auto reply_to = [&](const json::object& step) {
+    auto answer = ask(step);
+    if (const auto* why = std::get_if<ctl_failure>(&answer))
+      throw ctl_failure{*why};
+    return std::get<json::value>(std::move(answer));
+  };
+  auto status = reply_to({});
+  if (status.at("configured") == true)
+    status.as_object()["other_broker"] = reply_to({{"step", "probe"}});
+  write_reply(status, as_json, print_branches);
   return server::exit_success;
 } catch (const ctl_failure& why) {
   return tell_failure(why);
@@ -283,13 +157,16 @@ base::result<operation> translate_step(const json::object& with) {
                         : step == "check"     ? runs<ops::check_moved_devices>
                         : step == "begin"     ? runs<ops::begin_branch>
                         : step == "forget"    ? runs<ops::forget_branch>
+                        : step == "probe"     ? runs<ops::probe_move>
                         : step == "hand over" ? runs<ops::hand_over>
                                               : runs<ops::show_move>;
   return handler.translate(with);
 }
 
 constexpr ctl_argument take_arguments[] = {
-  {"FILE", "file", "A CSV file with the column clientid, and perhaps branch"},
+  {"FILE", "file",
+   "A client ID in each line, or a CSV file with the column clientid, and "
+   "perhaps branch"},
   {"--namespace", "tenant",
    "The tenant that all clients of the list belong to"},
   encoding_option,
@@ -297,6 +174,14 @@ constexpr ctl_argument take_arguments[] = {
    "Use only move.server, even if EMQX is a cluster, which may then drop a "
    "message that is published during the hand-over",
    ctl_argument::kind::flag},
+  {"--dry-run", "dry_run",
+   "Check and count the clients, and change nothing. For take, also list their "
+   "subscriptions, which a take within an hour then need not do",
+   ctl_argument::kind::flag},
+  {"--ignore-unknown", "ignore_unknown",
+   "Succeed even if neither broker knows some client IDs",
+   ctl_argument::kind::flag},
+  groups_option,
   {"--save", "save",
    "The file to which the subscriptions are appended; by default "
    "FILE.subscriptions.jsonl"}};
@@ -313,10 +198,10 @@ constexpr ctl_command all[] = {
                hand_over_list<true>}),
   checks_file({"move back",
                "Move the listed clients' sessions back to the other broker",
-               std::span{take_arguments}.first(4), handover_steps, print_report,
+               std::span{take_arguments}.first(7), handover_steps, print_report,
                nullptr, hand_over_list<false>}),
   {"move status",
-   "Show how many devices of each branch are on which broker",
+   "Show the devices of each branch on either broker, and test the link",
    status_arguments,
    {&ops::show_move::traits, &translate_step},
    print_branches,

@@ -5,6 +5,11 @@
 
 namespace troupe::admin {
 
+inline constexpr ctl_argument groups_option{
+  "--groups", "groups",
+  "EMQX's shared groups, separated by commas, which it does not show for a "
+  "filter that begins with a slash"};
+
 std::span<const ctl_command> ctl_move_commands();
 
 } // namespace troupe::admin

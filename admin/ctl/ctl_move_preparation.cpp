@@ -1,6 +1,7 @@
 #include "admin/ctl/ctl_move_preparation.hpp"
 
 #include "admin/ctl/ctl_files.hpp"
+#include "admin/ctl/ctl_move.hpp"
 #include "admin/move/preparation.hpp"
 #include "admin/operations/errors.hpp"
 #include "base/ascii.hpp"
@@ -35,6 +36,9 @@ constexpr finding_kind check_kinds[] = {
    "Sessions of the link for which the other broker drops messages; give the "
    "link a listener whose zone has max_mqueue_len = 0"},
   {"user_missing", true, "Clients that cannot log in here"},
+  {"topics_change", true, "Clients whose tenant would change their topics"},
+  {"subscription_ambiguous", true,
+   "Subscriptions that the other broker does not list exactly"},
   {"subscription_refused", true, "Subscriptions that are refused here"},
   {"publish_refused", true, "Recently published topics that are refused here"},
   {"not_linked", false,
@@ -283,6 +287,7 @@ constexpr ctl_argument check_arguments[] = {
    ctl_argument::kind::filter},
   {"--page-size", "page_size",
    "The rows to ask the other broker for at once; 10000 by default"},
+  groups_option,
   findings_option};
 constexpr ctl_argument retained_arguments[] = {
   {"FILE", "file",

@@ -51,6 +51,14 @@ base::csv_reader reader_of(std::string_view text) {
   return {text, ','};
 }
 
+/// Whether the first row is a client ID, and so the list has no header.
+bool is_bare_id(const base::csv_record& first) {
+  if (!first.cells || first.cells->size() != 1)
+    return false;
+  const auto title = title_of(first.cells->front());
+  return title != "clientid" && title != "branch";
+}
+
 base::result<columns> read_header(const base::csv_record& header) {
   columns found;
   for (std::size_t i = 0; header.cells && i < header.cells->size(); ++i) {
@@ -88,7 +96,12 @@ base::result<client_list> read_client_list(std::string_view text,
                                            const std::string& default_branch) {
   using namespace list_rows;
   auto reader = reader_of(text);
-  const auto at = read_header(reader.next().value_or(base::csv_record{1}));
+  const auto start = reader;
+  const auto first = reader.next().value_or(base::csv_record{1});
+  if (is_bare_id(first))
+    reader = start;
+  const auto at =
+    is_bare_id(first) ? base::result<columns>{columns{0}} : read_header(first);
   if (!at)
     return at.error();
   client_list list;

@@ -1,5 +1,6 @@
 #pragma once
-// The list of a hand-over: a CSV file with the columns `clientid` and `branch`.
+// The list of a hand-over: a client ID in each line, or a CSV file with the
+// columns `clientid` and `branch`.
 
 #include "base/result.hpp"
 

@@ -38,10 +38,29 @@ void take_result(moved_client& client, base::result<T>& result, T& to) {
 
 } // namespace
 
-void moved_client::add_subscription(const boost::json::object& row) {
-  const auto qos = std::min<std::uint64_t>(server::number_in(row, "qos"), 2);
-  subscriptions.push_back(
-    {server::text_in(row, "topic"), static_cast<protocol::qos>(qos)});
+void moved_client::set_subscriptions(const boost::json::array& rows) {
+  subscriptions.clear();
+  for (const auto& one : rows) {
+    const auto& row = one.as_object();
+    const auto qos = std::min<std::uint64_t>(server::number_in(row, "qos"), 2);
+    subscriptions.push_back(
+      {server::text_in(row, "topic"), static_cast<protocol::qos>(qos)});
+  }
+}
+
+void moved_client::resolve_subscriptions(listed_filters& filters) {
+  for (const auto& one : subscriptions)
+    filters.note_group(one.filter);
+  std::set<std::string> seen;
+  for (auto& one : subscriptions) {
+    auto exact = filters.exact(id, one.filter);
+    if (!exact)
+      return fail(exact.error().message);
+    if (!seen.insert(*exact).second)
+      return fail("the other broker lists two of its subscriptions as "
+                  + drivers::cited(one.filter) + "; end one of them");
+    one.filter = std::move(*exact);
+  }
 }
 
 void moved_client::fail(std::string why) {
@@ -92,9 +111,11 @@ void locate(const operation_context& context, const clients& all,
     locate(context, all);
 }
 
-handover::handover(const operation_context& context, std::string tenant)
+handover::handover(const operation_context& context, std::string tenant,
+                   std::string groups)
   : context_{context},
-    tenant_{std::move(tenant)} {
+    tenant_{std::move(tenant)},
+    groups_{std::move(groups)} {
   const auto settings =
     context.services.runner->on_control([this](server::broker& broker) {
       rules_ = &broker.rules();
@@ -133,7 +154,6 @@ void handover::each(const clients& all,
       if (tried.what == drivers::outcome::kind::done)
         continue;
       open[i]->fail(tried.reason);
-      with.publisher.reset();
       if (tried.what == drivers::outcome::kind::unavailable
           && ++outages == 2 * handover_threads)
         outage = tried.reason;
@@ -156,11 +176,9 @@ void handover::look_up(const clients& all) {
 }
 
 void handover::find_nodes() {
-  for (const auto& row : demand(workers_.front().api.rows("/nodes"))) {
+  for (const auto& row : demand(api().nodes())) {
     const auto name = server::text_in(row.as_object(), "node");
-    if (const auto at = name.find('@');
-        at != std::string::npos
-        && server::text_in(row.as_object(), "node_status") != "Stopped")
+    if (const auto at = name.find('@'); at != std::string::npos)
       hosts_[name] = name.substr(at + 1);
   }
   if (hosts_.size() == 1) // The name of a single node often has 127.0.0.1.
@@ -218,11 +236,14 @@ void handover::wait_for_link(const clients& all, server::link_direction way) {
     wait_for_link(way);
 }
 
+base::result<void> handover::test_link(server::link_direction way) {
+  return barrier_->wait(std::chrono::seconds{5}, rules_->stopping(), way);
+}
+
 void handover::wait_for_link(server::link_direction way) {
   // In parts, so that a shutdown does not wait for a minute.
   for (int parts = 12;;) {
-    const auto waited =
-      barrier_->wait(std::chrono::seconds{5}, rules_->stopping(), way);
+    const auto waited = test_link(way);
     if (waited)
       return;
     if (--parts == 0 || context_.node.shared().no_more_questions.load())

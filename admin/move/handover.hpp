@@ -3,6 +3,7 @@
 // take for all of them at once.
 
 #include "actors/operations/offline_sessions.hpp"
+#include "admin/move/listed_filters.hpp"
 #include "admin/move/remote_session.hpp"
 #include "admin/operations/operation.hpp"
 #include "server/move/link_barrier.hpp"
@@ -61,8 +62,10 @@ struct moved_client {
   std::set<std::string>
     from_link{}; ///< tells the messages that it has repeated
 
-  /// Adds a row of the other broker's list to `subscriptions`.
-  void add_subscription(const boost::json::object& row);
+  /// Sets `subscriptions` to rows of the other broker's list.
+  void set_subscriptions(const boost::json::array& rows);
+  /// Makes `subscriptions` what the client has written, or fails the client.
+  void resolve_subscriptions(listed_filters& filters);
   bool is_here() const { return here.offline || here.owner; }
   void fail(std::string why);
 };
@@ -90,15 +93,19 @@ public:
     worker(const net::drivers::http_options& options, std::stop_token stop)
       : api{options, std::move(stop)} {}
     rules::connectors::emqx_api api;
-    std::unique_ptr<remote_session> publisher{};
   };
 
   /// @throws net::drivers::failure  without `[move]`.
-  handover(const operation_context& context, std::string tenant);
+  /// @param groups  for `listed_filters`
+  handover(const operation_context& context, std::string tenant,
+           std::string groups = {});
 
   const operation_context& context() const { return context_; }
   const server::link_options& link() const { return *link_; }
   const std::string& tenant() const { return tenant_; }
+  const std::string& groups() const { return groups_; }
+  /// For the thread that calls `each`, between those calls.
+  rules::connectors::emqx_api& api() { return workers_.front().api; }
   bool keeps_qos0() const { return keeps_qos0_; }
   /// The mountpoints of this node's listeners, up to their first placeholder.
   const std::vector<std::string>& mountpoints() const { return mountpoints_; }
@@ -122,6 +129,9 @@ public:
   bool was_last_there(const moved_client& client) const;
   /// Whether this is a built-in user who cannot log in to the batch's tenant.
   bool is_foreign_user(std::string_view name) const;
+  /// Waits five seconds at most for the link.
+  base::result<void>
+  test_link(server::link_direction way = server::link_direction::both);
   /// Does nothing without open clients.
   void wait_for_link(const clients& all,
                      server::link_direction way = server::link_direction::both);
@@ -143,6 +153,7 @@ public:
 private:
   const operation_context& context_;
   const std::string tenant_;
+  const std::string groups_;
   std::shared_ptr<const server::link_options> link_;
   rules::sinks::rule_service* rules_ = nullptr;
   const server::shared_access* accounts_ = nullptr;
@@ -157,8 +168,13 @@ private:
 /// The record's unreleased messages, and then the backlog.
 message_list queue_of(const moved_client& client);
 
+/// Says why `take_sessions` would fail the client at once, or is empty.
+std::string obstacle_to_take(const handover& batch, const moved_client& client);
 /// Moves the sessions from the other broker to this one.
 void take_sessions(handover& batch, const clients& all);
+/// Says why `return_sessions` would fail the client at once, or is empty.
+std::string obstacle_to_return(const handover& batch,
+                               const moved_client& client);
 /// Moves the sessions from this broker to the other one.
 void return_sessions(handover& batch, const clients& all);
 

@@ -1,7 +1,11 @@
+#include "actors/clients/access/held_filters.hpp"
+#include "actors/clients/access/stored_rewrites.hpp"
 #include "actors/operations/one_client.hpp"
 #include "actors/routing/shard_queries.hpp"
 #include "actors/shards/reactor.hpp"
 #include "actors/shards/reactor_calls.hpp"
+#include "admin/move/arrivals.hpp"
+#include "admin/move/listed_filters.hpp"
 #include "admin/move/preparation.hpp"
 #include "admin/operations/access/key_bindings.hpp"
 #include "admin/operations/devices/device_lookups.hpp"
@@ -9,6 +13,7 @@
 #include "admin/operations/node_services.hpp"
 #include "admin/operations/operation_runner.hpp"
 #include "auth/lockout_name.hpp"
+#include "auth/tenant_name.hpp"
 #include "net/drivers/failure.hpp"
 #include "net/drivers/url.hpp"
 #include "protocol/topic.hpp"
@@ -63,10 +68,15 @@ T checked(base::result<T>&& result) {
 /// methods throw if a broker does not answer.
 class move_checker {
 public:
-  move_checker(actors::shared_state& node, check_basis basis)
-    : node_{node},
+  move_checker(const operation_context& context, check_basis basis,
+               std::string_view groups)
+    : node_{context.node.shared()},
       basis_{std::move(basis)},
-      api_{basis_.link->api, basis_.stop} {}
+      api_{basis_.link->api, basis_.stop},
+      arrivals_{context},
+      filters_{api_, groups} {
+    checked(api_.nodes());
+  }
 
   void check_link() {
     server::link_barrier barrier{basis_.link, *basis_.service};
@@ -101,6 +111,8 @@ public:
       target += "&_like_clientid=" + percent_encoded(request.like);
     const auto page = checked(api_.call("GET", target));
     const auto& rows = page.at("data").as_array();
+    for (const auto& one : rows)
+      filters_.note_group(text_in(one.as_object(), "topic"));
     std::size_t count = 0;
     for (const auto& one : rows) {
       const auto& row = one.as_object();
@@ -150,22 +162,23 @@ private:
   }
 
   auth::client_facts facts_of(const json::object& row) const {
-    auth::client_facts who;
-    who.client_id = text_in(row, "clientid");
-    // EMQX shows a missing user name as this word.
-    if (auto name = text_in(row, "username");
-        !name.empty() && name != "undefined")
-      who.user_name = std::move(name);
-    const auto address = text_in(row, "ip_address");
-    if (const auto peer = net::endpoint::parse(
-          address.find(':') == std::string::npos ? address + ":0"
-                                                 : '[' + address + "]:0"))
-      who.peer = *peer;
-    who.zone = text_in(row, "zone");
-    who.is_anonymous = !who.user_name;
+    auto who = move::facts_of(row);
     if (basis_.access.initial_attributes)
       who.attributes = basis_.access.initial_attributes(who.view(), {});
     return who;
+  }
+
+  std::string tenant_of(const auth::client_facts& who) const {
+    const auto device = require_device(node_, who.client_id, {});
+    auto tenant =
+      device ? device->settings.tenant : arrivals_.tenant_of_account(who);
+    if (tenant.empty())
+      tenant = arrivals_.tenant_of_mountpoint(who);
+    if (const auto* listener = arrivals_.listener_of(who, tenant);
+        tenant.empty() && listener != nullptr
+        && listener->options().tenant != auth::head_office)
+      tenant = listener->options().tenant;
+    return tenant;
   }
 
   known_login login_of(auth::client_facts& who) const {
@@ -196,11 +209,11 @@ private:
                           : known_login::missing;
   }
 
-  void check_right(const auth::client_facts& who, auth::action what,
-                   std::string_view topic, std::uint64_t qos) {
+  bool is_allowed(const auth::client_facts& who, auth::action what,
+                  std::string_view topic, std::uint64_t qos) const {
     using verdict = auth::authorization_chain::verdict;
     if (!basis_.access.authorization)
-      return;
+      return true;
     const actors::answer_box<std::optional<auth::decision>> late;
     std::optional decided =
       basis_.access.authorization
@@ -217,15 +230,35 @@ private:
       throw net::drivers::unavailable(
         "an authorization back end does not answer; see "
         "troupe ctl backends list");
-    if (decided == auth::decision::deny)
-      report(what == auth::action::publish ? "publish_refused"
-                                           : "subscription_refused",
-             who.client_id, topic);
+    return decided != auth::decision::deny;
+  }
+
+  /// Decides as the login of a client does that resumes the moved session.
+  bool may_resume(const auth::client_facts& who, std::string_view filter,
+                  std::uint64_t qos) const {
+    const auto tenant = tenant_of(who);
+    const auto* listener = arrivals_.listener_of(who, tenant);
+    if (listener == nullptr || !listener->options().authorization)
+      return true;
+    shard::subscription_record stored;
+    stored.filter = filter;
+    const auto& mqtt = listener->mqtt();
+    const auto one = actors::stored_rewrites{
+      mqtt.rewrites.get(),
+      {who.view(), tenant,
+       &node_.tenants}}.resumed(stored);
+    const auto all = actors::filters_to_hold(mqtt, who.view(), one);
+    return all.empty() || std::ranges::any_of(all, [&](std::string_view sent) {
+             return is_allowed(who, auth::action::subscribe, sent, qos);
+           });
   }
 
   void check_subscription(const json::object& row) {
     const auto client_id = text_in(row, "clientid");
-    const auto sent = text_in(row, "topic");
+    const auto exact = filters_.exact(client_id, text_in(row, "topic"));
+    if (!exact)
+      return report("subscription_ambiguous", client_id, exact.error().message);
+    const auto& sent = *exact;
     const auto parsed = protocol::parse_subscription_filter(sent);
     if (!parsed)
       return report("subscription_refused", client_id, sent);
@@ -241,8 +274,10 @@ private:
       throw net::drivers::unavailable(client.error().message);
     if (!client || !*client)
       return count_unchecked("subscriptions");
-    if (auto who = facts_of(**client); follows_acl(login_of(who)))
-      check_right(who, auth::action::subscribe, filter, number_in(row, "qos"));
+    if (auto who = facts_of(**client);
+        follows_acl(login_of(who))
+        && !may_resume(who, filter, number_in(row, "qos")))
+      report("subscription_refused", client_id, filter);
   }
 
   /// EMQX caches what a client has published in the last minute, but not the
@@ -256,8 +291,9 @@ private:
       if (const auto& row = one.get_object();
           text_in(row, "access") == "publish"
           && text_in(row, "result") == "allow"
-          && protocol::is_valid_topic_name(text_in(row, "topic")))
-        check_right(who, auth::action::publish, text_in(row, "topic"), 1);
+          && protocol::is_valid_topic_name(text_in(row, "topic"))
+          && !is_allowed(who, auth::action::publish, text_in(row, "topic"), 1))
+        report("publish_refused", who.client_id, text_in(row, "topic"));
   }
 
   void check_client(const json::object& row) {
@@ -269,6 +305,9 @@ private:
     if (here.offline || here.owner
         || (!node_.clustered() && actors::find_client(node_, who.client_id)))
       report("on_both_sides", who.client_id, {});
+    if (const auto why = arrivals_.objection(who, tenant_of(who));
+        !why.empty() && who.user_name != basis_.link->mqtt.username)
+      report("topics_change", who.client_id, why);
     const auto login = login_of(who);
     if (login == known_login::missing)
       report("user_missing", who.client_id, who.view().shown_user_name());
@@ -281,6 +320,8 @@ private:
   actors::shared_state& node_;
   const check_basis basis_;
   rules::connectors::emqx_api api_;
+  const move::arrivals arrivals_;
+  move::listed_filters filters_;
   json::array findings_;
   json::object unchecked_;
 };
@@ -305,7 +346,7 @@ operation_result check_move::run(const operation_context& context) const try {
   auto& node = context.node.shared();
   actors::run_on(node, 0,
                  [&](actors::reactor& on) { basis.access = on.access(); });
-  move_checker checker{node, std::move(basis)};
+  move_checker checker{context, std::move(basis), groups};
   if (page == 1 && !of_subscriptions) {
     checker.check_link();
     checker.check_rules();

@@ -1,11 +1,11 @@
 #include "admin/move/move_operations.hpp"
 
-#include "actors/devices/device_store.hpp"
 #include "actors/node.hpp"
 #include "actors/observation/trace_event.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "actors/routing/metadata/record_table.hpp"
 #include "admin/move/handover.hpp"
+#include "admin/move/list_survey.hpp"
 #include "admin/move/preparation.hpp"
 #include "admin/operations/access/tenant_roles.hpp"
 #include "admin/operations/devices/device_lookups.hpp"
@@ -18,6 +18,7 @@
 #include "server/text/json_fields.hpp"
 
 #include <map>
+#include <numeric>
 #include <random>
 #include <thread>
 
@@ -28,6 +29,7 @@ namespace json = boost::json;
 namespace {
 namespace move_steps {
 
+using move::client_batch;
 using move::demand;
 using move::moved_client;
 using server::number_in;
@@ -77,71 +79,45 @@ operation_result guarded(const Step& step) {
   }
 }
 
-struct client_batch {
-  client_batch(const std::vector<std::string>& ids, const std::string& rows) {
-    for (const auto& id : ids)
-      if (const auto [at, is_new] = by_id.try_emplace(id); is_new) {
-        at->second.id = id;
-        all.push_back(&at->second);
-      }
-    const auto parsed = json::parse(rows.empty() ? "[]" : rows);
-    for (const auto& row : parsed.as_array())
-      by_id.at(text_in(row.as_object(), "clientid"))
-        .add_subscription(row.as_object());
-  }
-  std::map<std::string, moved_client> by_id;
-  move::clients all;
-};
-
-/// Without a session or a device, only a client's filters tell its tenant.
-std::string tenant_of_filters(actors::shared_state& node,
-                              const moved_client& client,
-                              const std::string& expected) {
-  std::string tenant = expected;
-  for (const auto& one : client.subscriptions) {
-    const auto parsed = protocol::parse_subscription_filter(one.filter);
-    const auto filter = parsed ? parsed.value().filter : "$";
-    if (filter.starts_with('$'))
-      continue;
-    tenant = filter.substr(0, filter.find('/'));
-    if (!tenant_exists(node.records, tenant))
-      return {};
-    if (!expected.empty() && tenant != expected)
-      break;
-  }
-  return tenant;
+std::string other_broker(const operation_context& context) {
+  return context.services.runner->on_control(
+    [](server::broker& broker) { return broker.settings().move.server; });
 }
 
-base::result<void> check_tenants(actors::shared_state& node,
-                                 const move::clients& all,
-                                 const std::string& expected) {
-  std::vector<std::string> names;
-  for (const auto* client : all)
-    if (devices::is_device_name(client->id))
-      names.push_back(client->id);
-  std::map<std::string, std::string> registered;
-  for (auto& device : demand(actors::device_store{node}.find_all(names)))
-    if (device)
-      registered[device->name] = device->settings.tenant;
-  const auto named = [](const std::string& tenant) {
-    return tenant.empty() ? "no tenant" : "the tenant " + in_quotes(tenant);
-  };
-  for (const auto* client : all) {
-    const auto device = registered.find(client->id);
-    auto tenant = device != registered.end() ? device->second
-                  : client->is_here()
-                    ? client->tenant
-                    : tenant_of_filters(node, *client, expected);
-    if (tenant == expected && client->here.offline)
-      tenant = client->tenant;
-    if (tenant != expected)
-      return invalid("the client " + in_quotes(client->id) + " belongs to "
-                     + named(tenant) + ", but the list is for "
-                     + named(expected)
-                     + "; make a list for each tenant, and name that with "
-                       "--namespace");
+/// The figure of its branch that counts a client. The rest is `there`.
+std::string_view figure_of(bool is_here, bool is_there) {
+  return is_here ? "here" : is_there ? "" : "no_session";
+}
+
+/// The figures of a branch, which add up to its `devices`.
+json::object figures_of(const json::object& row) {
+  auto rest = number_in(row, "devices");
+  json::object figures{{"devices", rest}};
+  for (const auto* name : {"here", "unknown", "no_session"}) {
+    const auto count = std::min(number_in(row, name), rest);
+    figures[name] = count;
+    rest -= count;
   }
-  return {};
+  figures["there"] = rest;
+  return figures;
+}
+
+json::object waiting_there(move::handover& batch) {
+  std::uint64_t sessions = 0;
+  for (const auto& node : demand(batch.api().nodes()))
+    sessions += number_in(node.as_object(), "connections");
+  std::uint64_t queued = 0;
+  for (const auto& one : demand(batch.api().rows(
+         "/clients?_like_clientid="
+         + net::drivers::percent_encoded(batch.link().mqtt.clientid_prefix))))
+    if (batch.link().is_own_client(text_in(one.as_object(), "clientid"))) {
+      sessions -= std::min<std::uint64_t>(sessions, 1);
+      queued += number_in(one.as_object(), "mqueue_len");
+    }
+  const auto delayed = demand(batch.api().statistic("delayed.count"));
+  return {{"sessions", sessions},
+          {"delayed", std::reduce(delayed.begin(), delayed.end())},
+          {"link_queue", queued}};
 }
 
 actors::record_table<json::object> branch_table(actors::shared_state& node) {
@@ -176,21 +152,17 @@ json::object summary_of(const move::clients& all) {
     sums[name] = number_in(sums, name) + count;
   };
   json::array errors;
-  json::array unknown;
   for (const auto* client : all) {
     assert(client->result != moved_client::outcome::open);
     add(names[static_cast<std::size_t>(client->result)], 1);
     add("messages", client->messages);
     add("dead_letters", client->dead_letters);
-    if (client->result == moved_client::outcome::no_session)
-      unknown.emplace_back(client->id);
     if (client->result == moved_client::outcome::failed)
       errors.push_back(
         json::object{{"clientid", client->id}, {"error", client->error}});
   }
   auto reply = sums;
   reply["errors"] = std::move(errors);
-  reply["no_session_ids"] = std::move(unknown);
   reply[audited_member].emplace_object()["after"] = std::move(sums);
   return reply;
 }
@@ -226,8 +198,9 @@ operation_result
 list_remote_subscriptions::run(const operation_context& context) const {
   using namespace move_steps;
   return guarded([&]() -> operation_result {
-    const move::handover batch{context, {}};
-    rules::connectors::emqx_api api{batch.link().api, batch.stopping()};
+    move::handover batch{context, {}};
+    auto& api = batch.api();
+    demand(api.nodes());
     json::array rows;
     const auto add = [&](const json::array& found) {
       for (const auto& row : found)
@@ -254,14 +227,22 @@ check_moved_devices::run(const operation_context& context) const {
   return guarded([&]() -> operation_result {
     auto& node = context.node.shared();
     const client_batch list{devices, text};
-    move::locate(context, list.all);
     refresh_catalog(node);
-    auto valid = require_tenant(node, tenant);
-    if (valid && action != "count")
-      valid = check_tenants(node, list.all, tenant);
-    if (!valid)
+    if (const auto valid = require_tenant(node, tenant); !valid)
       return valid.error();
-    return json::value(std::ranges::count_if(list.all, &moved_client::is_here));
+    if (action == "count" && other_broker(context).empty()) {
+      move::locate(context, list.all);
+      json::object reply; // After the move, only this broker can be asked.
+      for (const auto* one : list.all)
+        reply[one->id] = {{"here", one->is_here()}, {"there", true}};
+      return json::value(std::move(reply));
+    }
+    move::handover batch{context, tenant, groups};
+    demand(batch.api().nodes());
+    auto reply = move::survey(batch, list, action);
+    if (!reply)
+      return reply.error();
+    return json::value(std::move(*reply));
   });
 }
 
@@ -279,10 +260,16 @@ operation_result begin_branch::run(const operation_context& context) const {
       batch.check_logins(); // A refused login fails at once.
       batch.wait_for_link();
     }
+    if (dry_run)
+      return json::value(json::object{});
     change_branch(context.node.shared(), branch, [&](json::object& row) {
       // A shorter list is a part of the branch, such as one outlet.
-      if (action == "count" || listed >= number_in(row, "devices"))
-        row = {{"devices", listed}, {"here", here}};
+      if (action == "count"
+          || listed + number_in(row, "unknown") >= number_in(row, "devices"))
+        row = {{"devices", listed},
+               {"here", here},
+               {"no_session", no_session},
+               {"unknown", unknown}};
       row["failed"] = 0;
       row["last_action"] = action;
     });
@@ -310,24 +297,30 @@ operation_result hand_over::run(const operation_context& context) const {
   using namespace move_steps;
   return guarded([&]() -> operation_result {
     const batch_turn turn{context};
-    move::handover batch{context, tenant};
+    move::handover batch{context, tenant, groups};
     const client_batch list{devices, text};
     if (!any_node)
       batch.find_nodes();
     batch.look_up(list.all);
     const bool takes = action == "take";
-    const auto crossing = move::open_of(
-      list.all, [&](const moved_client& x) { return x.is_here() != takes; });
+    std::vector<std::string_view> before;
+    before.reserve(list.all.size());
+    for (const auto* one : list.all)
+      before.push_back(figure_of(one->is_here(), one->there.has_value()));
     (takes ? move::take_sessions : move::return_sessions)(batch, list.all);
     auto reply = summary_of(list.all);
-    const auto crossed = std::ranges::count_if(crossing, [](const auto* x) {
-      return x->result != moved_client::outcome::failed;
-    });
     change_branch(context.node.shared(), branch, [&](json::object& row) {
-      const auto here = static_cast<std::int64_t>(number_in(row, "here"));
-      row["here"] = std::clamp<std::int64_t>(
-        here + (takes ? crossed : -crossed), 0,
-        static_cast<std::int64_t>(number_in(row, "devices")));
+      for (std::size_t i = 0; i < before.size(); ++i) {
+        const auto result = list.all[i]->result;
+        if (result == moved_client::outcome::failed)
+          continue;
+        const bool has_session = result != moved_client::outcome::no_session;
+        if (const auto count = number_in(row, before[i]); count != 0)
+          row[before[i]] = count - 1;
+        if (const auto now = figure_of(has_session && takes, has_session);
+            !now.empty())
+          row[now] = number_in(row, now) + 1;
+      }
       row["failed"] = number_in(row, "failed") + number_in(reply, "failed");
     });
     return json::value(std::move(reply));
@@ -353,34 +346,40 @@ visit_moved_clients::run(const operation_context& context) const {
 
 operation_result show_move::run(const operation_context& context) const {
   using namespace move_steps;
-  const auto other = context.services.runner->on_control(
-    [](server::broker& broker) { return broker.settings().move.server; });
+  const auto other = other_broker(context);
   refresh_catalog(context.node.shared());
   json::array rows;
-  std::uint64_t all_devices = 0;
-  std::uint64_t all_here = 0;
+  auto reply = figures_of({});
   for (const auto& branch : branch_table(context.node.shared()).all()) {
-    const auto& row = branch.value;
-    const auto count = number_in(row, "devices");
-    const auto here = std::min(number_in(row, "here"), count);
-    const auto at = static_cast<std::int64_t>(number_in(row, "updated_ms"));
-    rows.push_back(json::object{{"name", branch.name},
-                                {"devices", count},
-                                {"here", here},
-                                {"there", count - here},
-                                {"failed", number_in(row, "failed")},
-                                {"last_action", text_in(row, "last_action")},
-                                {"updated_at", actors::utc_of(at)}});
-    all_devices += count;
-    all_here += here;
+    auto row = figures_of(branch.value);
+    for (auto& sum : reply)
+      sum.value() = number_in(reply, sum.key()) + number_in(row, sum.key());
+    row["name"] = branch.name;
+    row["failed"] = number_in(branch.value, "failed");
+    row["last_action"] = text_in(branch.value, "last_action");
+    row["updated_at"] = actors::utc_of(
+      static_cast<std::int64_t>(number_in(branch.value, "updated_ms")));
+    rows.push_back(std::move(row));
   }
-  json::object reply{{"configured", !other.empty()},
-                     {"server", other},
-                     {"devices", all_devices},
-                     {"here", all_here},
-                     {"there", all_devices - all_here}};
+  reply["configured"] = !other.empty();
+  reply["server"] = other;
   reply["branches"] = std::move(rows);
   return json::value(std::move(reply));
+}
+
+operation_result probe_move::run(const operation_context& context) const {
+  using namespace move_steps;
+  return guarded([&]() -> operation_result {
+    move::handover batch{context, {}};
+    json::object reply;
+    if (const auto tried =
+          net::drivers::attempt([&] { reply = waiting_there(batch); });
+        tried.what != net::drivers::outcome::kind::done)
+      reply["api_error"] = tried.reason;
+    const auto works = batch.test_link();
+    reply["link_error"] = works ? "" : works.error().message;
+    return json::value(std::move(reply));
+  });
 }
 
 operation_list move_operations() {

@@ -19,12 +19,15 @@ struct list_remote_subscriptions {
 };
 BOOST_DESCRIBE_STRUCT(list_remote_subscriptions, (), (devices, page))
 
-// An `action` is `take`, `back` or `count`. A `text` is a JSON array with the
-// `list_remote_subscriptions` of the `devices`. With `any_node`, sessions are
-// resumed through `move.server`, whichever node of the other broker has them.
+// An `action` is `take`, `back` or `count`. A `text` is a JSON object that maps
+// client IDs to their `subscriptions`, and to `connected_at` once
+// `check_moved_devices` has returned these. `groups` is for `listed_filters`.
+// With `any_node`, sessions are resumed through `move.server`, whichever node
+// of the other broker has them.
 
-/// Returns the number of the clients that have a session here. Except for
-/// `count`, it refuses a client of another tenant.
+/// Returns an entry for each client, as in `text`, with `here`, `there`,
+/// `known`, and the `error` that a hand-over would meet. Except for `count`, it
+/// refuses a client that does not fit the tenant. It changes nothing.
 struct check_moved_devices {
   static constexpr operation_traits traits{.name = "move check list",
                                            .takes_long = true};
@@ -32,12 +35,15 @@ struct check_moved_devices {
   std::string tenant{};
   std::vector<std::string> devices{};
   std::string text{};
+  std::string groups{};
   operation_result run(const operation_context& context) const;
 };
-BOOST_DESCRIBE_STRUCT(check_moved_devices, (), (action, tenant, devices, text))
+BOOST_DESCRIBE_STRUCT(check_moved_devices, (),
+                      (action, tenant, devices, text, groups))
 
 /// Notes that a run has reached a branch, of whose `listed` clients `here` have
-/// a session here. Except for `count`, it tests the link first.
+/// a session here. Except for `count`, it tests the link first. A dry run only
+/// does that.
 struct begin_branch {
   static constexpr operation_traits traits{
     .name = "move begin", .changes = true, .takes_long = true};
@@ -45,11 +51,15 @@ struct begin_branch {
   std::string branch{};
   std::uint64_t listed = 0;
   std::uint64_t here = 0;
+  std::uint64_t no_session = 0;
+  std::uint64_t unknown = 0;
   bool any_node = false;
+  bool dry_run = false;
   operation_result run(const operation_context& context) const;
 };
 BOOST_DESCRIBE_STRUCT(begin_branch, (),
-                      (action, branch, listed, here, any_node))
+                      (action, branch, listed, here, no_session, unknown,
+                       any_node, dry_run))
 
 /// Removes a branch from the status. No session changes.
 struct forget_branch {
@@ -68,12 +78,13 @@ struct hand_over {
   std::string tenant{};
   std::vector<std::string> devices{};
   std::string text{};
+  std::string groups{};
   std::string branch{};
   bool any_node = false;
   operation_result run(const operation_context& context) const;
 };
 BOOST_DESCRIBE_STRUCT(hand_over, (),
-                      (action, tenant, devices, text, branch, any_node))
+                      (action, tenant, devices, text, groups, branch, any_node))
 
 /// Returns one row if this node runs a `hand_over`.
 struct find_handover {
@@ -96,6 +107,15 @@ BOOST_DESCRIBE_STRUCT(visit_moved_clients, (), (devices, disconnects, tenant))
 struct show_move {
   static constexpr operation_traits traits{.name = "move status",
                                            .scope = operation_scope::shared};
+  operation_result run(const operation_context& context) const;
+};
+
+/// Tests the link, and counts what the other broker still has. The reply has
+/// `link_error`, and either `api_error` or `sessions`, `delayed` and
+/// `link_queue`.
+struct probe_move {
+  static constexpr operation_traits traits{.name = "move probe",
+                                           .takes_long = true};
   operation_result run(const operation_context& context) const;
 };
 

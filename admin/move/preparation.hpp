@@ -15,13 +15,15 @@ struct check_move {
     .name = "move check", .changes = true, .takes_long = true};
   /// EMQX reads all earlier rows for each page, so pages are large.
   static constexpr std::size_t page_size_max = 10'000;
-  std::string like{}; ///< a part of the client IDs
+  std::string like{};   ///< a part of the client IDs
+  std::string groups{}; ///< for `listed_filters`
   bool of_subscriptions = false;
   std::size_t page = 1;
   std::size_t page_size = page_size_max;
   operation_result run(const operation_context& context) const;
 };
-BOOST_DESCRIBE_STRUCT(check_move, (), (like, of_subscriptions, page, page_size))
+BOOST_DESCRIBE_STRUCT(check_move, (),
+                      (like, groups, of_subscriptions, page, page_size))
 
 /// Copies the other broker's retained messages to topics that have none here,
 /// and replaces or deletes earlier copies. No subscriber, rule or link receives

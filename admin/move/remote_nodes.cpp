@@ -9,9 +9,8 @@ using rules::connectors::emqx_api;
 
 remote_nodes::remote_nodes(const handover& batch) : batch_{batch} {
   emqx_api api{batch.link().api, batch.stopping()};
-  for (const auto& row : demand(api.rows("/nodes")))
-    if (server::text_in(row.as_object(), "node_status") != "Stopped")
-      names_.push_back(server::text_in(row.as_object(), "node"));
+  for (const auto& row : demand(api.nodes()))
+    names_.push_back(server::text_in(row.as_object(), "node"));
   if (names_.size() == 1)
     names_.clear();
 }

@@ -105,39 +105,56 @@ void remote_session::subscribe_to_marker(protocol::qos qos) {
 void remote_session::begin_reading() {
   if (marker_.empty())
     subscribe_to_marker(protocol::qos::at_least_once);
-  marker_ = mqtt::unique_name();
+  has_marker_come_ = false;
   state_ = reading::first;
 }
 
 void remote_session::acknowledge() {
+  if (std::exchange(held_, 0) != 0)
+    marker_skips_queue_ = false;
   client_.out().append(mqtt::text_in(acknowledgements_.view()));
   acknowledgements_.clear();
   packets_.clear();
   client_.flush(stop_);
 }
 
+void remote_session::catch_up() {
+  // A PUBREL is answered at once, which makes room for further messages.
+  do {
+    encode_pingreq(client_.out());
+    await(packet_type::pingresp);
+  } while (!client_.out().view().empty());
+}
+
+void remote_session::send_marker() {
+  marker_ = mqtt::unique_name();
+  state_ = reading::awaits_marker;
+  // EMQX does not refill a window from which messages have expired, until an
+  // acknowledgement such as that of the first marker comes.
+  marker_skips_queue_ = has_marker_come_;
+  send({.topic = marker_topic_,
+        .payload = mqtt::bytes_in(marker_),
+        .qos = protocol::qos::at_least_once});
+  if (state_ == reading::awaits_marker)
+    catch_up();
+}
+
 std::span<const remote_packet> remote_session::read_next() {
-  if (state_ != reading::first)
+  if (state_ == reading::first)
+    state_ = reading::draining;
+  else
     acknowledge();
-  if (state_ == reading::done)
-    return {};
-  encode_pingreq(client_.out());
-  await(packet_type::pingresp);
-  // In a full queue, the marker would displace the oldest message. There is
-  // room once the first acknowledgements have had their effect.
-  if (state_ == reading::first && !packets_.empty()) {
-    state_ = reading::second;
-  } else if (state_ < reading::until_marker) {
-    state_ = reading::until_marker;
-    send({.topic = marker_topic_,
-          .payload = mqtt::bytes_in(marker_),
-          .qos = protocol::qos::at_least_once});
-  }
-  while (packets_.empty()) {
-    acknowledge();
-    if (state_ == reading::done)
+  for (; state_ != reading::done; acknowledge()) {
+    const bool needs_marker = state_ == reading::draining;
+    catch_up();
+    // In a full queue, a marker would displace the oldest message.
+    if (needs_marker && (held_ == 0 || held_ < held_max_))
+      send_marker();
+    if (state_ == reading::awaits_marker && held_ == 0 && packets_.empty())
+      handle(client_.await({options_.request_timeout, stop_}));
+    held_max_ = std::max(held_max_, held_);
+    if (!packets_.empty())
       break;
-    handle(client_.await({options_.request_timeout, stop_}));
   }
   return packets_;
 }
@@ -160,8 +177,12 @@ void remote_session::handle(const protocol::frame& packet) {
   const auto id =
     mqtt::well_formed(decode_ack(packet, mqtt_5)).packet_identifier;
   const bool is_own = std::erase(received_, id) != 0;
-  if (!is_own) // The device has sent the PUBREC, and waits for this packet.
+  if (is_own) {
+    marker_skips_queue_ = false;
+  } else { // The device has sent the PUBREC, and waits for this packet.
     packets_.push_back({.packet_identifier = id});
+    ++held_;
+  }
   encode_ack(is_own ? client_.out() : acknowledgements_,
              {packet_type::pubcomp, id}, mqtt_5);
 }
@@ -174,13 +195,17 @@ void remote_session::take_publish(const protocol::frame& packet) {
   const auto id = read->packet_identifier;
   if (in.qos == 2)
     received_.push_back(id);
-  if (in.qos != 0)
+  if (in.qos != 0) {
     encode_ack(acknowledgements_,
                {in.qos == 1 ? packet_type::puback : packet_type::pubrec, id},
                mqtt_5);
+    ++held_;
+  }
   if (is_marker_topic(link_, in.topic)) {
-    if (in.payload == marker_)
-      state_ = reading::done;
+    if (state_ == reading::awaits_marker && in.payload == marker_) {
+      state_ = marker_skips_queue_ ? reading::done : reading::draining;
+      has_marker_come_ = true;
+    }
     return;
   }
   std::string properties;

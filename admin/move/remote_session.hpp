@@ -34,10 +34,10 @@ public:
   /// Returns when the other broker has closed the connection.
   void leave(bool ends_session);
 
-  /// Begins to read the queue up to a marker, which the session sends itself.
+  /// Begins to read the queue until it is known to be empty.
   void begin_reading();
   /// Acknowledges the previous packets, which must be stored by now, and reads
-  /// the next ones. They are empty once the marker has come.
+  /// the next ones. They are empty once the queue has been empty.
   std::span<const remote_packet> read_next();
 
   /// Publishes with the mark that makes the link skip the message.
@@ -48,6 +48,9 @@ public:
 
 private:
   void acknowledge();
+  /// Receives what the other broker sends without further acknowledgements.
+  void catch_up();
+  void send_marker();
   void subscribe_to_marker(protocol::qos qos);
   protocol::reason_code send(const protocol::publish_packet& packet);
   /// Flushes, and handles the packets that precede the one of this type.
@@ -62,8 +65,15 @@ private:
   rules::connectors::mqtt_client client_;
   const std::string marker_topic_;
   std::string marker_; ///< the payload of the latest one; empty before any
-  enum class reading : std::uint8_t { first, second, until_marker, done };
+  enum class reading : std::uint8_t { first, draining, awaits_marker, done };
   reading state_ = reading::done;
+  bool has_marker_come_ = false; ///< in this reading
+  /// The latest marker cannot have waited in the queue. EMQX queues a message
+  /// only while the window is full, so that queue was empty. Its order proves
+  /// nothing, because a marker can overtake messages of a lower priority.
+  bool marker_skips_queue_ = false;
+  std::size_t held_ = 0;     ///< the number of `acknowledgements_`
+  std::size_t held_max_ = 0; ///< The window has at least this size.
   std::vector<remote_packet> packets_;
   protocol::byte_buffer acknowledgements_; ///< of `packets_`
   std::vector<std::uint16_t> received_;    ///< QoS 2 without PUBREL

@@ -74,11 +74,8 @@ void prepare(handover& batch, const clients& all) {
   for (auto* client : open_of(all))
     if (!client->is_here())
       client->result = client->there ? outcome::already : outcome::no_session;
-    else if (client->there && client->there->contains("connected")
-             && client->there->at("connected") == true
-             && !batch.was_last_there(*client))
-      client->fail("it is connected to the other broker, and also has a "
-                   "session at this one; end the outdated session");
+    else if (auto why = obstacle_to_return(batch, *client); !why.empty())
+      client->fail(std::move(why));
   locate(batch.context(), open_of(all), batch.tenant());
   for (auto* client : open_of(all))
     if (client->here.owner)
@@ -249,6 +246,15 @@ void check_there(moved_client& client, handover::worker& with) {
 
 } // namespace returning
 } // namespace
+
+std::string obstacle_to_return(const handover& batch,
+                               const moved_client& client) {
+  if (!client.is_here() || !client.there || batch.was_last_there(client)
+      || server::text_in(*client.there, "connected") != "true")
+    return {};
+  return "it is connected to the other broker, and also has a session at this "
+         "one; end the outdated session";
+}
 
 void return_sessions(handover& batch, const clients& all) {
   using namespace returning;

@@ -80,18 +80,23 @@ void note_users_there(const handover& batch, const clients& all) {
 void note_users_here(const handover& batch, const clients& all) {
   moving_users::store(batch, open_of(all), [](const moved_client& client) {
     return boost::json::serialize(
-      boost::json::object{{"username", client.here.offline.value().user_name}});
+      boost::json::object{{"username", client.here.offline.value().user_name},
+                          {"tenant", client.tenant}});
   });
+}
+
+boost::json::object owner_there(const handover& batch,
+                                const moved_client& client) {
+  if (!batch.was_last_there(client))
+    return moving_users::user_in(client.there.value());
+  return boost::json::parse(
+           moving_users::table_of(batch).find(client.id).value_or("{}"))
+    .as_object();
 }
 
 shard::session_user_ptr user_of(const handover& batch,
                                 const moved_client& client) {
-  const auto row =
-    batch.was_last_there(client)
-      ? boost::json::parse(
-          moving_users::table_of(batch).find(client.id).value_or("{}"))
-          .as_object()
-      : moving_users::user_in(client.there.value());
+  const auto row = owner_there(batch, client);
   shard::session_user user{server::text_in(row, "username"),
                            auth::tenant_prefix(batch.tenant()), batch.tenant()};
   if (moving_users::may_be_mounted(batch, client)) {

@@ -12,6 +12,10 @@ namespace troupe::admin::move {
 void note_users_there(const handover& batch, const clients& all);
 /// Stores the users of sessions that go back. @throws net::drivers::failure
 void note_users_here(const handover& batch, const clients& all);
+/// The `username` and `mountpoint` of a session at the other broker, as far as
+/// they are known. One that has gone back has its `tenant` instead of the last.
+boost::json::object owner_there(const handover& batch,
+                                const moved_client& client);
 /// The user for a session that is made here. Without a name, the session is
 /// that of the first user who logs in with its client ID.
 shard::session_user_ptr user_of(const handover& batch,

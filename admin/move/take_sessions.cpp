@@ -26,17 +26,10 @@ std::uint32_t expiry_there(const moved_client& client) {
 
 /// Finishes the clients that have nothing to move.
 void sort_out(const handover& batch, moved_client& client) {
-  if (client.there && expiry_there(client) != 0) {
-    if (client.here.owner)
-      client.fail("it is connected to this broker, and also has a session at "
-                  "the other one; end the outdated session");
-    else if (const auto user = server::text_in(*client.there, "username");
-             !batch.was_last_there(client) && batch.is_foreign_user(user))
-      client.fail("its user " + cited(user)
-                  + " could not resume the session here; give "
-                    "the user the tenant of the list");
+  if (auto obstacle = obstacle_to_take(batch, client); !obstacle.empty())
+    return client.fail(std::move(obstacle));
+  if (client.there && expiry_there(client) != 0)
     return;
-  }
   if (client.there) // Unlike a kick, a takeover publishes no Will.
     batch.connect(client.id, 0)->leave(true);
   client.result = client.is_here() ? outcome::already : outcome::no_session;
@@ -65,7 +58,7 @@ void replace_outdated(handover& batch, const clients& all) {
 /// EMQX scans all subscriptions to find those of one client, so it is asked
 /// only if the number that a takeover has renewed differs from the list's. Its
 /// tables follow a takeover with a delay.
-void check_subscriptions(moved_client& client,
+void check_subscriptions(const handover& batch, moved_client& client,
                          rules::connectors::emqx_api& api) {
   const auto path = "/clients/" + net::drivers::percent_encoded(client.id);
   const auto agrees = [&](const boost::json::value& row) {
@@ -77,9 +70,11 @@ void check_subscriptions(moved_client& client,
         !rows.empty() && std::ranges::all_of(rows, agrees))
       return;
     std::this_thread::sleep_for(std::chrono::milliseconds{10 * tries * tries});
-    client.subscriptions.clear();
-    for (const auto& row : demand(api.subscriptions(client.id)))
-      client.add_subscription(row.as_object());
+    client.set_subscriptions(demand(api.subscriptions(client.id)));
+    listed_filters filters{api, batch.groups()};
+    client.resolve_subscriptions(filters);
+    if (client.result == outcome::failed)
+      throw rejected(client.error);
   }
   throw rejected("the other broker's API does not list all its subscriptions");
 }
@@ -111,7 +106,7 @@ void resume_there(const handover& batch, moved_client& client,
     throw rejected("the other broker has not resumed its session; check that "
                    "the listener of move.server leaves client IDs as they are");
   }
-  check_subscriptions(client, api);
+  check_subscriptions(batch, client, api);
   std::erase_if(client.subscriptions, [&](const auto& one) {
     return is_marker_topic(batch.link(), one.filter);
   });
@@ -261,6 +256,27 @@ void end_there(moved_client& client, handover::worker&) {
 
 } // namespace taking
 } // namespace
+
+std::string obstacle_to_take(const handover& batch,
+                             const moved_client& client) {
+  using namespace taking;
+  if (!client.there || expiry_there(client) == 0)
+    return {};
+  if (client.here.owner)
+    return "it is connected to this broker, and also has a session at the "
+           "other one; end the outdated session";
+  if (const auto user = server::text_in(*client.there, "username");
+      !batch.was_last_there(client) && batch.is_foreign_user(user))
+    return "its user " + cited(user)
+           + " could not resume the session here; give the user the tenant of "
+             "the list";
+  for (const auto& one : client.subscriptions)
+    if (const auto tried =
+          net::drivers::attempt([&] { record_of(one, batch); });
+        tried.what != net::drivers::outcome::kind::done)
+      return tried.reason;
+  return {};
+}
 
 void take_sessions(handover& batch, const clients& all) {
   using namespace taking;

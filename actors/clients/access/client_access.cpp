@@ -2,11 +2,11 @@
 
 #include "actors/clients/access/client_certificates.hpp"
 #include "actors/clients/access/client_rewrites.hpp"
+#include "actors/clients/access/held_filters.hpp"
 #include "actors/clients/client_events.hpp"
 #include "actors/clients/client_reactor.hpp"
 #include "actors/clients/connection/inside_door.hpp"
 #include "actors/clients/login/guarded_names.hpp"
-#include "actors/clients/session/auto_subscriptions.hpp"
 #include "actors/devices/device_hub.hpp"
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "auth/lockout_name.hpp"
@@ -51,23 +51,6 @@ bool is_checked_on_delivery(const client_view& client,
                             std::string_view filter) noexcept {
   return client.account.device_login != 0
          && filter.starts_with(devices::things_prefix);
-}
-
-/// The filters that the ACL decides about. None: they are not known.
-std::vector<std::string_view> filters_for_acl(const client_view& client,
-                                              const subscription_info& one) {
-  if (!one.sent || client.listener.mqtt().acl_sees_rewritten_filter)
-    return {client.account.mount.remove(one.filter)};
-  return {one.sent->texts.begin(), one.sent->texts.end()};
-}
-
-bool needs_no_acl(const client_view& client, const subscription_info& one) {
-  const auto is_automatic = [&client](std::string_view filter) {
-    return is_auto_subscribed(client, filter);
-  };
-  return is_checked_on_delivery(client, one.filter)
-         || is_automatic(client.account.mount.remove(one.filter))
-         || (one.sent && std::ranges::any_of(one.sent->texts, is_automatic));
 }
 
 /// `$SYS` names all clients and their addresses. Behind a mountpoint, it is an
@@ -376,8 +359,9 @@ auth::decision client_access::may_leave_exempt_will(
 auth::decision client_access::may_hold(const client_view& client,
                                        const subscription_info& one,
                                        if_late late, std::string_view denied) {
-  const auto all = filters_for_acl(client, one);
-  if (all.empty() || needs_no_acl(client, one))
+  const auto all =
+    filters_to_hold(client.listener.mqtt(), client.identity(), one);
+  if (all.empty() || is_checked_on_delivery(client, one.filter))
     return auth::decision::allow;
   const bool is_connecting = late == if_late::hold_packet;
   const auto last = std::find(all.begin(), all.end(), denied);
@@ -451,7 +435,8 @@ client_access::consequences client_access::take(const client_view& client,
   // Without an explicit rule, a subscription only misses the devices' answers.
   next.revokes = current && answer.decided == auth::decision::deny
                  && !asked.needs_rule
-                 && !is_auto_subscribed(client, asked.topic);
+                 && !is_auto_subscribed(client.listener.mqtt(),
+                                        client.identity(), asked.topic);
   if (next.has_failed
       && permissions_->pause_delivery(&asked, now,
                                       client.on.access().outage_wait))
@@ -546,7 +531,8 @@ auth::decision client_access::may_keep(const client_view& client,
 auth::decision client_access::may_keep_after(
   const client_view& client, const subscription_info& one,
   const permissions::question& denied, bool was_for_packet) {
-  const auto all = filters_for_acl(client, one);
+  const auto all =
+    filters_for_acl(client.listener.mqtt(), client.identity(), one);
   // A SUBSCRIBE has not asked about the other filters.
   if (one.options.maximum_qos != denied.qos
       || (was_for_packet && all.size() > 1)

@@ -6,8 +6,6 @@
 #include "actors/tenants/group_names.hpp"
 #include "auth/placeholders.hpp"
 
-#include <algorithm>
-
 namespace troupe::actors {
 
 std::vector<protocol::auto_subscription>
@@ -36,14 +34,6 @@ protocol::auto_subscription repetition_of(const client_view& client,
   const topic_mount of_tenant{tenant_group_prefix(client.account.tenant)};
   return {whole_filter(of_tenant.remove(moved.share_name), {}),
           moved.sent->texts.front(), moved.options, moved.identifier, true};
-}
-
-bool is_auto_subscribed(const client_view& client, std::string_view filter) {
-  const auto& entries = client.listener.mqtt().auto_subscriptions;
-  return std::any_of(entries.begin(), entries.end(), [&](const auto& entry) {
-    const auto own = auth::filled(entry.filter, client.identity(), {});
-    return own && *own == filter;
-  });
 }
 
 } // namespace troupe::actors

@@ -5,7 +5,6 @@
 #include "actors/clients/client_view.hpp"
 #include "protocol/auto_subscription.hpp"
 
-#include <string_view>
 #include <vector>
 
 namespace troupe::actors {
@@ -18,9 +17,5 @@ auto_subscriptions_of(const client_view& client);
 /// Repeats the SUBSCRIBE behind a result of `stored_rewrites::moved`.
 protocol::auto_subscription repetition_of(const client_view& client,
                                           const subscription_info& moved);
-
-/// Whether an entry has this filter, so that the ACL cannot take it away.
-/// @param filter  without a mountpoint and without `$share/NAME/`
-bool is_auto_subscribed(const client_view& client, std::string_view filter);
 
 } // namespace troupe::actors

@@ -18,6 +18,8 @@ constexpr api_field branch_fields[] = {
   integer("devices", "The clients of its longest list").must(),
   integer("here", "Those that are on this broker").must(),
   integer("there", "Those that are on the other broker").must(),
+  integer("no_session", "Those that had no session to move").must(),
+  integer("unknown", "The client IDs that neither broker knows").must(),
   integer("failed", "Those that the latest command could not move").must(),
   text("last_action", "What the latest command did")
     .one_of("take|back|count")
@@ -30,6 +32,8 @@ constexpr api_field move_fields[] = {
   integer("devices", "The sum of all branches").must(),
   integer("here", "Those that are on this broker").must(),
   integer("there", "Those that are on the other broker").must(),
+  integer("no_session", "Those that had no session to move").must(),
+  integer("unknown", "The client IDs that neither broker knows").must(),
   object("branches", "At most 1,000, ordered by name", branch_fields)
     .many()
     .must(),

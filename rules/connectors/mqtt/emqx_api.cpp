@@ -84,8 +84,8 @@ base::result<json::object> emqx_api::ask(std::string_view method,
   return failed(error_kind::unavailable,
                 "answers " + status + " with " + cited(response.body)
                   + (response.status < 429
-                       ? "; check that move.api names EMQX 4's API, and that "
-                         "the route's plugin is loaded"
+                       ? "; check that move.api names the API of EMQX 4.2 to "
+                         "4.4, and that the route's plugin is loaded"
                        : ""));
 }
 
@@ -108,6 +108,41 @@ base::result<json::array> emqx_api::rows(std::string_view target) {
   if (all == nullptr || !std::ranges::all_of(*all, &json::value::is_object))
     return failed(error_kind::unavailable, "has no list at " + cited(target));
   return std::move(*all);
+}
+
+base::result<json::array> emqx_api::nodes() {
+  auto all = rows("/nodes");
+  if (!all)
+    return all;
+  json::array running;
+  for (auto& one : *all) {
+    auto& row = one.get_object();
+    if (const auto* version = row["version"].if_string())
+      for (const auto* old : {"4.0", "4.1"})
+        if (version->starts_with(old))
+          return base::error{error_kind::conflict,
+                             "the other broker is EMQX " + cited(*version)
+                               + ", which is too old for a move; upgrade it "
+                                 "to 4.4 first"};
+    if (row["node_status"] != "Stopped")
+      running.push_back(std::move(one));
+  }
+  return running;
+}
+
+base::result<std::vector<std::uint64_t>>
+emqx_api::statistic(std::string_view name) {
+  const auto all = rows("/stats");
+  if (!all)
+    return all.error();
+  std::vector<std::uint64_t> values;
+  for (const auto& row : *all) {
+    boost::system::error_code missing;
+    if (const auto* value =
+          row.find_pointer("/stats/" + std::string{name}, missing))
+      values.push_back(value->to_number<std::uint64_t>(missing));
+  }
+  return values;
 }
 
 base::result<std::optional<json::object>>

@@ -7,6 +7,7 @@
 #include <boost/json/value.hpp>
 
 #include <optional>
+#include <vector>
 
 namespace troupe::rules::connectors {
 
@@ -36,6 +37,11 @@ public:
   /// The array `data` of a GET.
   base::result<boost::json::array> rows(std::string_view target);
 
+  /// The rows of the running nodes. A release that is too old for a move is a
+  /// `conflict`.
+  base::result<boost::json::array> nodes();
+  /// The value of a statistic, such as `delayed.count`, on each node.
+  base::result<std::vector<std::uint64_t>> statistic(std::string_view name);
   /// The client's row, or nullopt if the client has no session.
   base::result<std::optional<boost::json::object>>
   client(std::string_view client_id);
