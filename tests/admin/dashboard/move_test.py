@@ -23,11 +23,11 @@ class MovePanel(DevicePages):
         cls.api = cls.enterClassContext(Api(cls.broker, administrator(cls.broker)))
         cls.open_dashboard(cls.broker)
 
-    def move(self, command: str, rows: list[str]) -> None:
+    def move(self, command: str, rows: list[str], code: int = 0) -> None:
         file = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "list.csv"
         file.write_text("\n".join(["clientid,branch", *rows]))
         done = self.broker.ctl("move", command, file)
-        self.assertEqual(0, done.returncode, done.stderr)
+        self.assertEqual(code, done.returncode, done.stderr)
 
     def test_it_shows_the_devices_of_each_branch_on_both_sides(self) -> None:
         self.see("", "home.title", self.texts["move.none"])
@@ -35,18 +35,20 @@ class MovePanel(DevicePages):
         for n in range(3):
             with Client(self.other.port).connect(f"atm-{n}", clean=False, expiry=600) as device:
                 device.subscribe(f"cmd/atm-{n}", 1)
+        self.enterContext(Client(self.other.port)).connect("clean")
+        rows += ["clean,<img src=x>", "typo,<img src=x>"]
         self.move("status", rows)
-        self.move("take", rows[:2])
+        self.move("take", [*rows[:2], *rows[-2:]], code=1)
         self.browser.open(self.address)
-        self.see("", "home.title", "2 of the 12 listed devices are on Troupe.")
+        self.see("", "home.title", "2 of 14 listed devices are on Troupe.")
         first = "document.querySelector('.panel tbody tr')"
         cells = self.browser.run(f"[...{first}.cells].map(x => x.innerText.trim())")
-        self.assertEqual(["<img src=x>", "2", "1"], cells[:3])
+        self.assertEqual(["<img src=x>", "2", "1", "1", "1"], cells[:5])
         self.browser.click("2 more")
         self.browser.wait_for(f"{first}.parentNode.rows.length === 10")
         self.addCleanup(self.use_language, "en")
         self.use_language("zh")
-        self.see("", "home.title", "清单中的 12 台设备已有 2 台在 Troupe 上。")
+        self.see("", "home.title", "清单中的 14 台设备已有 2 台在 Troupe 上。")
 
 
 if __name__ == "__main__":

@@ -25,6 +25,10 @@ export function Move() {
           { title: "move.here", kind: "number", cell: (x) => (
             <>{count(x.here)} <progress max={x.devices} value={x.here} aria-hidden="true" /></>) },
           { title: "move.there", kind: "number", cell: (x) => count(x.there) },
+          rows.some((x) => x.no_session > 0) && { title: "move.no_session", kind: "number",
+            cell: (x) => count(x.no_session) },
+          rows.some((x) => x.unknown > 0) && { title: "move.unknown", kind: "number",
+            cell: (x) => <Amount of={x.unknown} tone="bad" /> },
           rows.some((x) => x.failed > 0) && { title: "counter.failed", kind: "number",
             cell: (x) => <Amount of={x.failed} tone="bad" /> },
           { title: "move.counted", kind: "number", cell: (x) => clock(changedAt(x), false) },
