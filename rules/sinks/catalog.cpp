@@ -95,6 +95,37 @@ bool has_archive(const catalog& stored, const definition& rule) {
   });
 }
 
+using drain_checks = std::map<catalog::change*, drain_check>;
+
+/// Waits for a few seconds, and leaves those that are not drained by then.
+void drain(drain_checks& open, const catalog& stored, node_port& port,
+           const std::stop_token& stop) {
+  const auto are_drained = [&] {
+    for (auto at = open.begin(); at != open.end();)
+      at = at->second.is_drained(port, stop) ? open.erase(at) : std::next(at);
+    return open.empty();
+  };
+  // The first check fixes which messages count, so it comes before the flush.
+  if (are_drained())
+    return;
+  for (const auto& x : open)
+    if (has_archive(stored, x.first->before))
+      port.notes()->request_flush(x.first->before.id);
+  comes_true(drains_within, stop, are_drained);
+}
+
+/// New SQL or a deletion must not take a whole period of earlier messages with
+/// it. A failing archive does not prevent the change, which may be its remedy.
+void flush_archives(std::span<catalog::change> changes,
+                          const catalog& stored, node_port& port,
+                          const std::stop_token& stop) {
+  drain_checks open;
+  for (auto& x : changes)
+    if (!x.failure && !x.before.sinks.empty() && has_archive(stored, x.before))
+      open.try_emplace(&x, x.before, definition{}, port);
+  drain(open, stored, port, stop);
+}
+
 std::string coming_key(const node_port& of) {
   return std::string{coming_prefix} + std::string{of.node_name()};
 }
@@ -189,6 +220,7 @@ void catalog::apply(std::span<change> changes, waiting what) {
     }
   refuse_removals_in_use(changes);
   refuse_shared_groups(*this, changes);
+  flush_archives(changes, *this, port_, stop_);
   commit(changes, what);
   for (const auto& x : changes)
     if (x.before.of == subject::source && x.after.id.empty() && !x.failure)
@@ -398,22 +430,11 @@ void catalog::announce(const std::vector<std::string>& filters) {
 }
 
 void catalog::await_drained(std::span<change> changes) {
-  std::map<change*, drain_check> open;
+  drain_checks open;
   for (auto& x : changes)
     if (!x.failure)
       open.try_emplace(&x, x.before, x.after, port_);
-  const auto are_drained = [&] {
-    for (auto at = open.begin(); at != open.end();)
-      at = at->second.is_drained(port_, stop_) ? open.erase(at) : std::next(at);
-    return open.empty();
-  };
-  // The first check fixes which messages count, so it comes before the flush.
-  if (are_drained())
-    return;
-  for (const auto& x : open)
-    if (has_archive(*this, x.first->before))
-      port_.notes()->request_flush(x.first->before.id);
-  comes_true(drains_within, stop_, are_drained);
+  drain(open, *this, port_, stop_);
   for (const auto& x : open)
     x.first->failure =
       std::make_exception_ptr(messages_wait(*this, x.first->before));
