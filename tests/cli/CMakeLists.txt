@@ -34,6 +34,7 @@ if(TROUPE_CURL AND TROUPE_LDAP AND TROUPE_MYSQL AND TROUPE_POSTGRESQL AND TROUPE
   troupe_scripts(cli TIER standard LABELS cli SCRIPTS import_emqx4 import_environment)
   also_with_long_cases(cli_import_emqx4 NEEDS cluster)
   also_with_long_cases(cli_import_environment)
+  troupe_scripts(cli TIER standard LABELS cli SCRIPTS import_s3)
   if(TROUPE_KAFKA AND TROUPE_RABBITMQ)
     troupe_scripts(cli TIER standard LABELS cli SCRIPTS import_bridges)
     also_with_long_cases(cli_import_bridges)

@@ -284,6 +284,9 @@ class ConnectorForms(Office):
             "iotdb": {"connectors": {"base_url": url, "authentication": login}, "actions": {
                 "device_id": "root.bank.${clientid}",
                 "data": [{"measurement": "temp", "data_type": "double", "value": "${temp}"}]}},
+            "s3": {"connectors": {"host": self.deaf, "access_key_id": "ann",
+                                  "secret_access_key": "a secret"},
+                   "actions": {"bucket": "bank", "aggregation": {"time_interval": "1h"}}},
             "kafka_producer": {"connectors": kafka, "actions": topic},
             "kafka_consumer": {"connectors": kafka, "sources": topic},
             "pgsql": database, "timescale": database, "mysql": database,

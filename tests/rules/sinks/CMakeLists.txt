@@ -112,6 +112,9 @@ if(TROUPE_CURL)
   cluster_cases_apart(http standard)
   cluster_cases_apart(tdengine long)
   cluster_cases_apart(iotdb long)
+  troupe_test(rules_sinks_s3_short TIER standard LABELS sinks NEEDS seaweedfs
+    COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/s3_test.py -k a_crash -k chosen_size)
+  long_sink_tests(NEEDS cluster seaweedfs SCRIPTS s3)
   sink_tests(NEEDS influxdb SCRIPTS influxdb)
   cluster_cases_apart(influxdb long influxdb)
   troupe_scripts(rules_sinks TIER long LABELS sinks TIMEOUT 1200 NEEDS cluster iotdb SCRIPTS

@@ -35,6 +35,8 @@ def s3_section(port: int, prefix: str, secret: str = SECRET) -> str:
 class Bucket:
     """A client that shares no code with the broker's."""
 
+    server: Daemon  # set by `seaweedfs`
+
     def __init__(self, port: int) -> None:
         self.port = port
 
@@ -116,7 +118,7 @@ def seaweedfs() -> Iterator[Bucket]:
             *(f"-{flag}={value}" for flag, value in optional.items() if flag in usage)]
         bucket = Bucket(ports["s3.port"])
         try:
-            with Daemon(command, folder, bucket.takes_objects):
+            with Daemon(command, folder, bucket.takes_objects) as bucket.server:
                 yield bucket
         finally:  # No option moves these sockets.
             for server in SERVERS:
