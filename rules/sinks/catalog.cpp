@@ -116,9 +116,8 @@ void drain(drain_checks& open, const catalog& stored, node_port& port,
 
 /// New SQL or a deletion must not take a whole period of earlier messages with
 /// it. A failing archive does not prevent the change, which may be its remedy.
-void flush_archives(std::span<catalog::change> changes,
-                          const catalog& stored, node_port& port,
-                          const std::stop_token& stop) {
+void flush_archives(std::span<catalog::change> changes, const catalog& stored,
+                    node_port& port, const std::stop_token& stop) {
   drain_checks open;
   for (auto& x : changes)
     if (!x.failure && !x.before.sinks.empty() && has_archive(stored, x.before))
