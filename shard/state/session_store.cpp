@@ -126,6 +126,13 @@ bool is_ending(const shard_outbox& outbox, const inbound_command& release) {
   return found;
 }
 
+/// Whether the session has an owner, whose checkpoints have nothing to replace.
+bool has_only_cursors(const session_row& row) {
+  const auto& record = *row.record;
+  return row.owned && record.kept.empty() && record.retained.empty()
+         && record.outbound.empty() && record.former_backlogs.empty();
+}
+
 /// The timer row of a Will with a shorter delay is soon due anyway.
 constexpr std::chrono::minutes lasting_will_delay{10};
 
@@ -190,14 +197,15 @@ session_row* session_store::owned_row(const std::string& client_id,
 }
 
 bool session_store::moves_only_cursor(const checkpoint_command& x) const {
-  const auto* row = rows_.peek(x.client_id);
-  if (row == nullptr || !row->owned || row->epoch != x.epoch
-      || context_.options.shards != 1 || x.cursors.size() != 1)
+  if (!context_.has(base::features::bare_cursors)
+      || context_.options.shards != 1 || x.cursors.size() != 1
+      || x.cursors.front().shard != context_.options.shard || !x.kept.empty()
+      || !x.retained.empty())
     return false;
-  const auto& record = *row->record;
-  return x.kept.empty() && x.retained.empty() && record.kept.empty()
-         && record.retained.empty() && record.outbound.empty()
-         && record.former_backlogs.empty();
+  const auto* row = rows_.peek(x.client_id);
+  assert(row == nullptr || !evicted_epochs_.contains(row->epoch));
+  return row == nullptr ? evicted_epochs_.contains(x.epoch)
+                        : row->epoch == x.epoch && has_only_cursors(*row);
 }
 
 void session_store::take_over(const std::string& client_id, session_row& row,
@@ -551,11 +559,20 @@ void session_store::want(const std::string& client_id, row_wants& to) {
     to.sessions.push_back(client_id);
 }
 
+void session_store::want(const checkpoint_command& x, row_wants& to) {
+  // A row that is here must stay, because it may change before `x` is applied.
+  if (!rows_.knows(x.client_id) && !moves_only_cursor(x))
+    to.sessions.push_back(x.client_id);
+}
+
 void session_store::supply(row_finds& found) {
   if (found.token == reading_)
     reading_ = 0;
-  for (auto& [key, row] : found.sessions)
+  for (auto& [key, row] : found.sessions) {
+    if (row)
+      evicted_epochs_.erase(row->epoch);
     rows_.supply(key, std::move(row));
+  }
 }
 
 void session_store::take_changes(std::uint64_t index, row_writer& to) {
@@ -570,7 +587,12 @@ void session_store::evict(std::uint64_t stored) {
   if (reading_ == 0 || !std::exchange(evicted_since_, true))
     rows_.evict( // `for_each_claimed` reads no disk
       stored, [](const auto&, const auto& row) { return row.claim != nullptr; },
-      [](const auto&...) {});
+      [this](const auto&, const session_row& row) {
+        // Only a cluster's durable sessions send such checkpoints.
+        if (context_.options.shards == 1 && row.owner.life != node_life::alone
+            && row.expiry_interval != 0 && has_only_cursors(row))
+          evicted_epochs_.insert(row.epoch);
+      });
   places_.forget();
 }
 

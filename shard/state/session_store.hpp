@@ -6,6 +6,8 @@
 #include "shard/state/shard_outbox.hpp"
 #include "shard/state/subscription_places.hpp"
 
+#include <boost/unordered/unordered_flat_set.hpp>
+
 #include <optional>
 #include <string>
 #include <vector>
@@ -40,7 +42,8 @@ public:
   /// Returns the row to be changed, if the owner of `epoch` still has it.
   session_row* owned_row(const std::string& client_id, std::uint64_t epoch);
   /// Whether the checkpoint is the owner's, and would change nothing in the row
-  /// but the cursor, which the only shard's holder rows have too.
+  /// but the cursor, which the only shard's holder rows have too. It is
+  /// mostly known without the row.
   bool moves_only_cursor(const checkpoint_command& x) const;
   /// See `claim_granted::holds_applied`.
   bool are_holds_applied(const std::string& client_id) const {
@@ -75,6 +78,7 @@ public:
                      const std::vector<std::string>& client_ids);
 
   void want(const std::string& client_id, row_wants& to);
+  void want(const checkpoint_command& x, row_wants& to);
   /// Takes this part's rows out of `found`.
   void supply(row_finds& found);
   void take_changes(std::uint64_t index, row_writer& to);
@@ -82,6 +86,7 @@ public:
   /// For a split, which moves rows on the disk. None may have a change.
   void forget_rows() {
     rows_ = hashed_rows<session_row>{true};
+    evicted_epochs_ = {};
     places_.forget();
   }
   std::size_t change_count() const noexcept { return rows_.change_count(); }
@@ -110,6 +115,10 @@ private:
   shard_outbox& outbox_;
   exclusive_table& exclusive_;
   hashed_rows<session_row> rows_;
+  /// Of owners whose rows have left the memory with nothing but cursors in
+  /// their records. A row must return before it changes, so this is never
+  /// outdated. It only spares reads, and replicas may differ in it.
+  boost::unordered_flat_set<std::uint64_t> evicted_epochs_;
   subscription_places places_;
   std::uint64_t reading_ = 0;  ///< token of `want_all`
   bool evicted_since_ = false; ///< since it was called

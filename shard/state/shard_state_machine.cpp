@@ -1,6 +1,5 @@
 #include "shard/state/shard_state_machine.hpp"
 
-#include "base/features/background.hpp"
 #include "base/features/expiry.hpp"
 #include "base/features/logins.hpp"
 #include "base/replayed_features.hpp"
@@ -100,12 +99,13 @@ void shard_state_machine::on(Command& x, time_point now) {
 template <>
 void shard_state_machine::on(checkpoint_command& x, time_point now) {
   const auto own = context_.options.shard;
-  if (auto advance = advance_in(own, x);
-      advance && context_.has(base::features::own_cursors)
-      && sessions_.are_holds_applied(x.client_id)) {
-    if (context_.has(base::features::bare_cursors)
-        && sessions_.moves_only_cursor(x))
-      return on(*advance, now);
+  auto advance = advance_in(own, x);
+  const bool skips_outbox = advance && context_.has(base::features::own_cursors)
+                            && sessions_.are_holds_applied(x.client_id);
+  if (advance && sessions_.moves_only_cursor(x))
+    return skips_outbox ? on(*advance, now)
+                        : outbox_.forward(own, std::move(*advance));
+  if (skips_outbox) {
     auto* const row = sessions_.owned_row(x.client_id, x.epoch);
     if (row != nullptr && move_cursor(*row->record, {own, advance->sequence}))
       on(*advance, now);

@@ -66,7 +66,7 @@ void shard_state_machine::want(const command& x, time_point now,
     void operator()(const release_command& c) const { session(c.client_id); }
     void operator()(const subscribe_command& c) const { session(c.client_id); }
     void operator()(const checkpoint_command& c) const {
-      session(c.client_id);
+      of.sessions_.want(c, to);
       if (const auto advance = advance_in(of.context_.options.shard, c))
         (*this)(*advance);
     }
