@@ -278,6 +278,48 @@ BOOST_AUTO_TEST_CASE(a_checkpoint_writes_the_cursor_but_not_the_session) {
   BOOST_TEST(shard.rows.cursors.at("c") == 1U);
 }
 
+BOOST_AUTO_TEST_CASE(a_checkpoint_reads_its_session_only_if_it_may_change_it) {
+  fleet shard;
+  const client_ref owner{1, 1, 0, life_of(1, 1)};
+  // Applies it while the session is on the disk only. Returns whether it is read.
+  const auto is_read_for = [&](const command& x) {
+    for (int i = 0; i < 4; ++i)
+      shard.snapshot();
+    row_wants wants;
+    shard.state.want(x, shard.now, wants);
+    shard(x);
+    shard.snapshot();
+    return !wants.sessions.empty();
+  };
+  const auto checkpoint = [](std::uint64_t epoch, std::uint64_t sequence) {
+    return checkpoint_command{"c", epoch, {}, {{0, sequence}}};
+  };
+  shard(claim_command{"c", owner, false, 100, nullptr});
+  shard.hold("c", "t");
+  for (int i = 0; i < 5; ++i)
+    shard.store("t");
+  BOOST_TEST(!is_read_for(checkpoint(1, 1)));
+  BOOST_TEST(shard.rows.cursors.at("c") == 1U);
+
+  auto keeping = checkpoint(1, 2);
+  keeping.kept.resize(1);
+  keeping.kept.front().what.message = make_message("t", "x");
+  keeping.kept.front().what.qos = qos::at_least_once;
+  BOOST_TEST(is_read_for(keeping));
+  BOOST_TEST(shard.rows.sessions.at("c").record->kept.size() == 1U);
+  BOOST_TEST(is_read_for(checkpoint(1, 3)));
+  BOOST_TEST(shard.rows.sessions.at("c").record->kept.empty());
+  BOOST_TEST(!is_read_for(checkpoint(1, 4)));
+
+  shard.disconnect();
+  BOOST_TEST(is_read_for(checkpoint(1, 5))); // of the former owner
+  shard(claim_command{"c", owner, false, 100, nullptr});
+  BOOST_TEST(is_read_for(checkpoint(1, 5)));
+  BOOST_TEST(shard.rows.cursors.at("c") == 4U);
+  BOOST_TEST(!is_read_for(checkpoint(2, 5)));
+  BOOST_TEST(shard.rows.cursors.at("c") == 5U);
+}
+
 BOOST_AUTO_TEST_CASE(the_last_release_still_gets_its_own_rows) {
   fleet shard{{.shard = 0, .shards = 1, .max_version = last_release}};
   shard.connect();
