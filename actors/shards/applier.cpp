@@ -1,5 +1,7 @@
 #include "actors/shards/applier.hpp"
 
+#include "devices/changes.hpp"
+
 #include <algorithm>
 #include <utility>
 
@@ -28,21 +30,32 @@ bool can_be_read_ahead(const shard::command& x) noexcept {
   const auto& inner = forward == nullptr ? x : forward->what->what;
   if (const auto* publish = std::get_if<shard::publish_command>(&inner))
     return !publish->requester;
+  if (const auto* device = std::get_if<shard::device_command>(&inner))
+    return std::holds_alternative<devices::report_presence>(
+      device->change->what);
   return std::holds_alternative<shard::advance_command>(inner)
          || std::holds_alternative<shard::checkpoint_command>(inner)
-         || std::holds_alternative<shard::claim_command>(inner);
+         || std::holds_alternative<shard::claim_command>(inner)
+         || std::holds_alternative<shard::release_command>(inner)
+         || std::holds_alternative<shard::subscribe_command>(inner)
+         || std::holds_alternative<shard::hold_command>(inner)
+         || std::holds_alternative<shard::inbound_command>(inner)
+         || std::holds_alternative<shard::outbound_command>(inner)
+         || std::holds_alternative<shard::fetch_read>(inner)
+         || std::holds_alternative<shard::retained_read>(inner);
 }
 
 } // namespace
 
 /// Otherwise each queued entry would wait for a read of its own, in series.
 void applier::want_rows_of_later_entries(shard::row_wants& wants) {
-  constexpr std::size_t commands_max = 256;
+  constexpr std::size_t commands_max = 1'024;
+  constexpr std::size_t retained_max = 64; // Their messages may be large.
   std::size_t commands = 0;
   for (std::size_t i = 1; i < queue_.size(); ++i) {
     const auto& entry = *queue_[i].entry;
     commands += entry.commands.size() + 1;
-    if (commands > commands_max)
+    if (commands > commands_max || wants.retained_reads.size() >= retained_max)
       return;
     for (const auto& x : entry.commands)
       if (can_be_read_ahead(x))
@@ -89,8 +102,10 @@ shard::entry_ptr applier::take_ready() {
     return nullptr;
   if (!queue_.empty()) {
     is_reads_ = queue_.front().index == 0;
-    if (!is_reads_)
+    if (!is_reads_) {
       replica_.set_applied(queue_.front().index);
+      queued_terms_ -= entry->commands.empty() ? 1 : 0;
+    }
     queue_.pop_front();
   } else if (proposer_.pending_is_logged()) {
     return nullptr;

@@ -20,6 +20,7 @@ public:
 
   void add_committed(shard::log_index index, const shard::entry_ptr& entry) {
     queue_.push_back({index, entry});
+    queued_terms_ += entry->commands.empty() ? 1 : 0;
     last_committed_ = index;
   }
   /// The last entry that the log has reported; 0 before the first one.
@@ -58,9 +59,24 @@ public:
   bool is_idle() const noexcept {
     return current_ == nullptr && queue_.empty();
   }
+  // Under a steady load, some entry always waits for its rows, so the applier
+  // is never idle. Whatever has to happen regularly asks these two instead.
+  /// Whether it is between two entries, and all queued ones are of the term of
+  /// the last applied one.
+  bool is_in_latest_term() const noexcept {
+    return current_ == nullptr && queued_terms_ == 0;
+  }
+  /// Whether no entry relies on rows that were found or requested for it.
+  bool needs_no_rows() const noexcept {
+    return is_idle()
+           || (current_ == nullptr && !awaits_rows_ && has_rows_ == nullptr);
+  }
 
   /// A snapshot contains the queued entries.
-  void skip_committed() noexcept { queue_.clear(); }
+  void skip_committed() noexcept {
+    queue_.clear();
+    queued_terms_ = 0;
+  }
   /// A snapshot has replaced the state for which rows were read.
   void forget_rows() noexcept {
     awaits_rows_ = false;
@@ -81,6 +97,7 @@ private:
   shard_replica& replica_;
   proposer& proposer_;
   std::deque<queued_entry> queue_;
+  std::size_t queued_terms_ = 0; ///< entries without commands in `queue_`
   shard::log_index last_committed_ = 0;
   shard::entry_ptr current_;
   std::size_t applied_commands_ = 0; ///< of `current_`

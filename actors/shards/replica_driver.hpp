@@ -55,14 +55,16 @@ public:
 
   /// Whether everything that was committed is applied.
   bool is_caught_up() const noexcept {
-    return applier_.is_idle() && !installer_.is_active()
-           && !replica_.state().awaits_division();
+    return applier_.is_idle() && !is_held_up();
   }
   /// See `node_storage::is_stalled`. Nothing should wait for this replica then.
   bool is_stalled() const noexcept;
-  /// Whether this node proposes what is due, knowing all that came before.
+  /// Whether this node proposes what is due, knowing all that earlier leaders
+  /// have committed.
   bool leads() const noexcept {
-    return is_caught_up() && replica_.log().leads();
+    return (replica_.clustered() ? applier_.is_in_latest_term()
+                                 : applier_.is_idle())
+           && !is_held_up() && replica_.log().leads();
   }
   /// Whether a snapshot or a split is replacing the rows.
   bool is_installing() const noexcept {
@@ -109,6 +111,10 @@ public:
   }
 
 private:
+  /// Whether the state waits for a snapshot or for its division.
+  bool is_held_up() const noexcept {
+    return installer_.is_active() || replica_.state().awaits_division();
+  }
   void on_timer() override;
   /// Continues the current entry, in later iterations too if it is long.
   /// @param whole  finishes it now.
