@@ -297,20 +297,14 @@ void feed_source::begin_reads() {
       proof.hurry();
     }
     const auto awaited = one.read.is_proven ? 0 : round;
-    readers_.emplace_back(awaited, std::move(one));
+    readers_.emplace(awaited, std::move(one));
   }
   serve(std::move(ready), 0);
   if (readers_.empty() || !relay_.is_current())
     return;
-  const auto waiting =
-    std::stable_partition(readers_.begin(), readers_.end(), [&](const auto& x) {
-      return proof.is_proven(x.first);
-    });
   std::vector<node_read> proven;
-  proven.reserve(static_cast<std::size_t>(waiting - readers_.begin()));
-  for (auto at = readers_.begin(); at != waiting; ++at)
-    proven.push_back(std::move(at->second));
-  readers_.erase(readers_.begin(), waiting);
+  while (!readers_.empty() && proof.is_proven(readers_.begin()->first))
+    proven.push_back(std::move(readers_.extract(readers_.begin()).mapped()));
   serve(std::move(proven), applier_.last_committed());
   claims_.answer_claims();
 }

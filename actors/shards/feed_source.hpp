@@ -10,8 +10,8 @@
 #include "actors/shards/shard_replica.hpp"
 
 #include <functional>
+#include <map>
 #include <string>
-#include <utility>
 #include <vector>
 
 namespace troupe::actors {
@@ -73,8 +73,8 @@ private:
   relay_source relay_{replica_, applier_, server_};
   early_claim_granter claims_{replica_, server_, relay_};
   claim_budget budget_;
-  /// Reads with the round that they wait for, in `readers_term_`.
-  std::vector<std::pair<std::uint64_t, node_read>> readers_;
+  /// Reads by the round that they wait for, in `readers_term_`.
+  std::multimap<std::uint64_t, node_read> readers_;
   std::uint64_t readers_term_ = 0;
   std::vector<shard::node_life> lives_; ///< as the window has reported them
   shard::log_index groups_seen_at_ = 0; ///< by `announce_totals`

@@ -5,6 +5,7 @@
 #include "devices/row_keys.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace troupe::actors {
 
@@ -37,6 +38,11 @@ std::uint64_t free_bytes_per_replica(const shared_state& node,
 
 } // namespace
 
+query_runner::query_runner(shard_replica& replica,
+                           std::function<void()> answered)
+  : replica_(replica),
+    answered_(std::make_shared<follow_up>(std::move(answered))) {}
+
 void query_runner::run(const shard_query& query, query_callback done) {
   auto* const disk = replica_.storage();
   replica_view view{replica_.state(), replica_.number(),
@@ -53,11 +59,16 @@ void query_runner::run(const shard_query& query, query_callback done) {
   auto read = [disk, on = &replica_.here(), index = replica_.number(),
                lookup = std::get<disk_lookup>(std::move(progress)),
                answered = std::weak_ptr{answered_}, tell = std::move(done)] {
-    on->post([answered, tell, found = look_up(lookup, *disk, index)] {
+    on->post([on, answered, tell, found = look_up(lookup, *disk, index)] {
       const auto then = answered.lock();
       tell(then ? found : nullptr);
-      if (then)
-        (*then)();
+      if (then && !std::exchange(then->is_due, true))
+        on->go_on_later([answered] {
+          if (const auto later = answered.lock()) {
+            later->is_due = false;
+            later->call();
+          }
+        });
     });
   };
   if (is_device_lookup(query)) // A login must not wait behind a scan.
@@ -85,7 +96,7 @@ void query_runner::reached(shard::log_index index) {
 }
 
 void query_runner::abandon() {
-  answered_ = std::make_shared<std::function<void()>>(*answered_);
+  answered_ = std::make_shared<follow_up>(answered_->call);
   waiting_.clear();
 }
 

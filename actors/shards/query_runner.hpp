@@ -15,10 +15,9 @@ namespace troupe::actors {
 /// thread. Belongs to its reactor.
 class query_runner {
 public:
-  /// @param answered  is called after an answer that has waited for the disk.
-  query_runner(shard_replica& replica, std::function<void()> answered)
-    : replica_(replica),
-      answered_(std::make_shared<std::function<void()>>(std::move(answered))) {}
+  /// @param answered  is called after answers that have waited for the disk,
+  ///                  once for all that have arrived together.
+  query_runner(shard_replica& replica, std::function<void()> answered);
 
   /// `done` gets null if the rows are replaced or deleted meanwhile, and this
   /// object may be gone by then.
@@ -33,9 +32,14 @@ public:
   void abandon();
 
 private:
+  struct follow_up {
+    std::function<void()> call;
+    bool is_due = false;
+  };
+
   shard_replica& replica_;
   /// Disk reads refer to it weakly, and count only if it still exists.
-  std::shared_ptr<std::function<void()>> answered_;
+  std::shared_ptr<follow_up> answered_;
   shard::log_index finished_ = 0;
   std::multimap<shard::log_index, std::pair<shard_query, query_callback>>
     waiting_;
