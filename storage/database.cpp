@@ -379,12 +379,13 @@ thread_local std::uint64_t lookups_by_thread = 0;
 class iterator_cursor final : public row_cursor {
 public:
   iterator_cursor(const database& of, rocksdb::ColumnFamilyHandle* family,
-                  std::string_view end, std::size_t deleted_max)
+                  std::string_view end, std::size_t deleted_max, bool fills_cache)
     : of_(of),
       end_(end),
       end_slice_(end_) {
     rocksdb::ReadOptions options;
     options.total_order_seek = true;
+    options.fill_cache = fills_cache;
     options.max_skippable_internal_keys = deleted_max; // 0: no limit
     if (!end_.empty())
       options.iterate_upper_bound = &end_slice_;
@@ -453,9 +454,9 @@ std::unique_ptr<row_cursor> database::open(std::size_t family,
 
 std::unique_ptr<row_cursor>
 database::open_until(std::size_t family, std::string_view end,
-                     std::size_t deleted_max) const {
+                     std::size_t deleted_max, bool fills_cache) const {
   return std::make_unique<iterator_cursor>(*this, families_[family], end,
-                                           deleted_max);
+                                           deleted_max, fills_cache);
 }
 
 void database::get_many(std::size_t family, std::span<const std::string> keys,

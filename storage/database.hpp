@@ -86,7 +86,8 @@ public:
   // As in `state_store`:
   std::unique_ptr<row_cursor> open_until(std::size_t family,
                                          std::string_view end,
-                                         std::size_t deleted_max = 0) const;
+                                         std::size_t deleted_max = 0,
+                                         bool fills_cache = true) const;
   void get_many(std::size_t family, std::span<const std::string> keys,
                 const batch_reader& each) const;
   void scan_groups(std::size_t family, std::span<const std::string> prefixes,

@@ -203,6 +203,11 @@ std::unique_ptr<row_cursor> state_store::open(std::uint8_t family,
 }
 
 std::unique_ptr<row_cursor>
+state_store::open_uncached(std::uint8_t family, std::string_view prefix) const {
+  return impl_->db.open_until(family, end_of_prefix(prefix), 0, false);
+}
+
+std::unique_ptr<row_cursor>
 state_store::open_until(std::uint8_t family, std::string_view end) const {
   return impl_->db.open_until(family, end);
 }

@@ -141,6 +141,10 @@ public:
   /// `seek`. Ends before the store does.
   std::unique_ptr<row_cursor> open(std::uint8_t family,
                                    std::string_view prefix) const;
+  /// Like `open`, for one pass over very many rows. It would otherwise displace
+  /// the cache, and leave that much free memory in its thread's heap.
+  std::unique_ptr<row_cursor> open_uncached(std::uint8_t family,
+                                            std::string_view prefix) const;
   /// Like `open`, for the rows before the key `end`. RocksDB skips deleted rows
   /// one by one until it finds a row or that key, so it should be tight.
   std::unique_ptr<row_cursor> open_until(std::uint8_t family,

@@ -393,7 +393,7 @@ void load_family(const row_source& from, row_family family, std::uint16_t shard,
   const auto prefix = storage::key_of(shard);
   const auto device_prefix = device_row_key(shard, {});
   const auto segment_prefix = segment_keys(shard);
-  const auto rows = from.open(family, prefix);
+  const auto rows = from.open_uncached(family, prefix);
   for (rows->seek(prefix); rows->valid();) {
     if (family == row_family::applied
         && rows->key().starts_with(device_prefix)) {

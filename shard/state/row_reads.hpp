@@ -252,6 +252,11 @@ public:
   /// Rows of one family whose keys begin with `prefix`, as of one moment.
   virtual std::unique_ptr<cursor> open(row_family family,
                                        const std::string& prefix) const = 0;
+  /// Like `open`; see `storage::state_store::open_uncached`.
+  virtual std::unique_ptr<cursor>
+  open_uncached(row_family family, const std::string& prefix) const {
+    return open(family, prefix);
+  }
   /// Like `open`, but the cursor may end at the key `end` instead of skipping
   /// the deleted rows behind it. The caller checks the keys all the same.
   virtual std::unique_ptr<cursor> open_until(row_family family,
@@ -289,6 +294,10 @@ public:
   std::unique_ptr<cursor> open(row_family family,
                                const std::string& prefix) const override {
     return in_.open(static_cast<std::uint8_t>(family), prefix);
+  }
+  std::unique_ptr<cursor>
+  open_uncached(row_family family, const std::string& prefix) const override {
+    return in_.open_uncached(static_cast<std::uint8_t>(family), prefix);
   }
   std::unique_ptr<cursor> open_until(row_family family, const std::string&,
                                      const std::string& end) const override {
