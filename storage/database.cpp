@@ -379,7 +379,8 @@ thread_local std::uint64_t lookups_by_thread = 0;
 class iterator_cursor final : public row_cursor {
 public:
   iterator_cursor(const database& of, rocksdb::ColumnFamilyHandle* family,
-                  std::string_view end, std::size_t deleted_max, bool fills_cache)
+                  std::string_view end, std::size_t deleted_max,
+                  bool fills_cache)
     : of_(of),
       end_(end),
       end_slice_(end_) {
@@ -452,9 +453,10 @@ std::unique_ptr<row_cursor> database::open(std::size_t family,
   return open_until(family, end_of_prefix(prefix));
 }
 
-std::unique_ptr<row_cursor>
-database::open_until(std::size_t family, std::string_view end,
-                     std::size_t deleted_max, bool fills_cache) const {
+std::unique_ptr<row_cursor> database::open_until(std::size_t family,
+                                                 std::string_view end,
+                                                 std::size_t deleted_max,
+                                                 bool fills_cache) const {
   return std::make_unique<iterator_cursor>(*this, families_[family], end,
                                            deleted_max, fills_cache);
 }

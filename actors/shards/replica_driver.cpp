@@ -70,10 +70,9 @@ bool replica_driver::prepare_proposal(bool begins) {
   divides();
   // In a cluster every node proposes, and the log finds the leader. Only a
   // leader and a node that starts wait for their own replica.
-  const bool may_propose =
-    !replica_.clustered() || replica_.log().leads()
-      ? leads() && (!begins || is_caught_up())
-      : !begins || is_stalled() || is_caught_up();
+  const bool may_propose = !replica_.clustered() || replica_.log().leads()
+                             ? leads() && (!begins || is_caught_up())
+                             : !begins || is_stalled() || is_caught_up();
   if (may_propose && leads() && !std::exchange(led_, true)) {
     if (!begins)
       forwarder_.forward_again();
@@ -315,7 +314,8 @@ void replica_driver::stored(shard::log_index index) {
 void replica_driver::release_rows_if_due() {
   // A single node has read the rows of its pending entry in advance.
   if ((replica_.clustered() || proposer_.pending() == nullptr)
-      && applier_.needs_no_rows() && !is_held_up() && flusher_.release_rows_if_due()) {
+      && applier_.needs_no_rows() && !is_held_up()
+      && flusher_.release_rows_if_due()) {
     owner_.update_gauges();
     arm(); // A row leaves memory only after several releases.
   }

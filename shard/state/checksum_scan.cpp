@@ -88,7 +88,8 @@ bool checksum_scan::unfinished::contains(std::uint64_t sequence) const {
 checksum_scan::checksum_scan(const row_source& rows, std::uint16_t shard)
   : shard_(shard) {
   for (std::size_t i = 0; i < cursors_.size(); ++i)
-    cursors_[i] = rows.open_uncached(static_cast<row_family>(i), storage::key_of(shard));
+    cursors_[i] =
+      rows.open_uncached(static_cast<row_family>(i), storage::key_of(shard));
 }
 
 bool checksum_scan::step(std::size_t bytes) {

@@ -11,7 +11,8 @@ namespace troupe::shard {
 
 struct text_hash {
   using is_transparent = void;
-  std::size_t operator()(std::string_view x) const noexcept {
+  // Without `noexcept`, a map stores each hash and need not read other keys.
+  std::size_t operator()(std::string_view x) const {
     return static_cast<std::size_t>(protocol::hash64(x));
   }
 };

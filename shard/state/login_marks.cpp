@@ -7,6 +7,7 @@ namespace troupe::shard {
 
 namespace {
 
+constexpr std::string_view login_key_prefix = "logins/";
 constexpr std::size_t login_mark_size = 4;
 constexpr std::size_t login_entry_size = 6;
 /// Fewer than the marks of which `login_bucket::needs` warns.
@@ -49,7 +50,7 @@ void login_bucket::add(std::uint32_t mark) {
 }
 
 std::string login_bucket_key(login_entry entry) {
-  return "logins/" + std::to_string(entry >> 32);
+  return std::string{login_key_prefix} + std::to_string(entry >> 32);
 }
 
 std::string newest_logins_key(login_entry entry) {
@@ -62,22 +63,25 @@ void append_login(std::string& added, login_entry entry) {
     added.push_back(static_cast<char>(entry >> (8 * (left - 1))));
 }
 
-void add_logins(shared_records::table& records, const shared_record& added,
-                std::set<std::string>* changed) {
-  const auto open = [&](std::string key) -> std::string& {
-    auto& record = records[key];
-    record.revision = added.revision;
+void login_adder::add(table& records, const shared_record& added,
+                      std::set<std::string>* changed) {
+  const auto open = [&](table::value_type& record) -> std::string& {
+    record.second.revision = added.revision;
     if (changed != nullptr)
-      changed->insert(std::move(key));
-    return record.value;
+      changed->insert(record.first);
+    return record.second.value;
   };
+  newest_.resize(login_entry_end >> 32);
   for (std::string_view rest = added.value; rest.size() >= login_entry_size;
        rest.remove_prefix(login_entry_size)) {
     const auto entry =
       number_in_login(rest.substr(0, login_entry_size)) % login_entry_end;
-    auto& newest = open(newest_logins_key(entry));
+    auto*& known = newest_[entry >> 32];
+    if (known == nullptr)
+      known = &*records.try_emplace(newest_logins_key(entry)).first;
+    auto& newest = open(*known);
     if (newest.size() >= newest_logins_max * login_mark_size) {
-      auto& stored = open(login_bucket_key(entry));
+      auto& stored = open(*records.try_emplace(login_bucket_key(entry)).first);
       login_bucket bucket{stored};
       for (std::size_t at = 0; at < newest.size(); at += login_mark_size)
         bucket.add(static_cast<std::uint32_t>(
@@ -85,10 +89,15 @@ void add_logins(shared_records::table& records, const shared_record& added,
       stored = std::string{bucket.bytes()}; // without spare capacity
       newest.clear();
     }
-    login_bucket marks{newest};
+    login_bucket marks{std::move(newest)};
     marks.add(static_cast<std::uint32_t>(entry));
-    newest = marks.bytes();
+    newest = std::move(marks).release();
   }
+}
+
+void login_adder::note_erased(std::string_view key) noexcept {
+  if (key.starts_with(login_key_prefix))
+    newest_.clear();
 }
 
 } // namespace troupe::shard

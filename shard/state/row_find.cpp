@@ -170,9 +170,7 @@ void finder::add_named_rows(const row_wants& what, row_finds& found) const {
     [](last_row& row, auto) { return std::move(row.session); }, parts);
   add_lookups(
     row_family::filter, found.filters,
-    [this](name filter) {
-      return filter_key(shard(), {{}, filter});
-    },
+    [this](name filter) { return filter_key(shard(), {{}, filter}); },
     [](last_row& row, auto) { return row.filter; }, parts);
   const auto retained_key_of = [this](name key) {
     return retained_row_key(shard(), key);

@@ -1,7 +1,5 @@
 #include "shard/state/shared_records.hpp"
 
-#include "shard/state/login_marks.hpp"
-
 #include <utility>
 
 namespace troupe::shard {
@@ -23,15 +21,15 @@ shared_records::outcome shared_records::put(const put_record_command& x,
     load(std::string{x.key}, {revision, *x.value});
   else if (is_packed(x.key))
     packed_.erase(x.key);
-  else
-    all_.erase(x.key);
+  else if (all_.erase(x.key) != 0)
+    logins_.note_erased(x.key);
   if (has_disk_)
     changed_.insert(x.key);
   return outcome::changed;
 }
 
 void shared_records::add_logins(const shared_record& added) {
-  shard::add_logins(all_, added, has_disk_ ? &changed_ : nullptr);
+  logins_.add(all_, added, has_disk_ ? &changed_ : nullptr);
 }
 
 void shared_records::load(std::string&& key, shared_record&& x) {

@@ -3,6 +3,7 @@
 
 #include "base/packed_map.hpp"
 #include "shard/command.hpp"
+#include "shard/state/login_marks.hpp"
 #include "shard/state/rows.hpp"
 
 #include <map>
@@ -29,6 +30,8 @@ public:
   static bool is_packed(std::string_view key) noexcept;
 
   explicit shared_records(bool has_disk) : has_disk_(has_disk) {}
+  shared_records(const shared_records&) = delete; // `logins_` has pointers.
+  shared_records& operator=(const shared_records&) = delete;
 
   enum class outcome : std::uint8_t {
     changed,
@@ -37,7 +40,7 @@ public:
   };
   /// @param revision  that the record is to have: greater than all before.
   outcome put(const put_record_command& x, std::uint64_t revision);
-  /// See `shard::add_logins`.
+  /// See `login_adder`.
   void add_logins(const shared_record& added);
   /// From the disk.
   void load(std::string&& key, shared_record&& x);
@@ -60,6 +63,7 @@ public:
 private:
   bool has_disk_;
   table all_;
+  login_adder logins_;
   base::packed_map packed_;
   mutable shared_record unpacked_; ///< the last result of `find`
   std::set<std::string> changed_;  ///< with a disk

@@ -19,7 +19,7 @@ struct login_records {
     shared_record added{++revision, {}};
     append_login(added.value, bucket | mark);
     std::set<std::string> changed;
-    add_logins(all, added, &changed);
+    adder.add(all, added, &changed);
     std::size_t bytes = 0;
     for (const auto& key : changed)
       bytes += all.at(key).value.size();
@@ -31,7 +31,8 @@ struct login_records {
     return newest().has(mark) || older().has(mark);
   }
 
-  shared_records::table all;
+  login_adder::table all;
+  login_adder adder;
   std::uint64_t revision = 0;
 };
 
@@ -89,6 +90,15 @@ BOOST_FIXTURE_TEST_CASE(added_marks_keep_the_clients_that_come_back,
     BOOST_TEST_REQUIRE(has(regular));
   }
   BOOST_TEST(writes <= 6U);
+}
+
+BOOST_AUTO_TEST_CASE(an_erased_record_of_logins_begins_again) {
+  login_records records;
+  records.add(1);
+  records.all.erase("logins/7/new");
+  records.adder.note_erased("logins/7/new");
+  records.add(2);
+  BOOST_TEST((records.has(2) && !records.has(1)));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -281,7 +281,8 @@ BOOST_AUTO_TEST_CASE(a_checkpoint_writes_the_cursor_but_not_the_session) {
 BOOST_AUTO_TEST_CASE(a_checkpoint_reads_its_session_only_if_it_may_change_it) {
   fleet shard;
   const client_ref owner{1, 1, 0, life_of(1, 1)};
-  // Applies it while the session is on the disk only. Returns whether it is read.
+  // Applies it while the session is on the disk only. Returns whether it is
+  // read.
   const auto is_read_for = [&](const command& x) {
     for (int i = 0; i < 4; ++i)
       shard.snapshot();

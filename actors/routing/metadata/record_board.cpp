@@ -172,12 +172,13 @@ void record_board::changed(const std::string& key, const record* now) {
     } else if (is_packed) {
       packed_.erase(key);
     } else if (now != nullptr && key == shard::added_logins_key) {
-      shard::add_logins(all_, *now, nullptr);
+      logins_.add(all_, *now, nullptr);
     } else if (now != nullptr) {
       all_.insert_or_assign(key, *now);
       last_revision_ = std::max(last_revision_, now->revision);
     } else {
       all_.erase(key);
+      logins_.note_erased(key);
     }
   }
   if (is_packed && packed_watcher_.changed)

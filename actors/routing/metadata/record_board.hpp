@@ -2,6 +2,7 @@
 // The records that all nodes share, for whoever needs them on this node.
 
 #include "net/timing_wheel.hpp"
+#include "shard/state/login_marks.hpp"
 #include "shard/state/shared_records.hpp"
 
 #include <chrono>
@@ -119,6 +120,7 @@ private:
   routing_shared& of_;
   mutable std::mutex mutex_;
   shard::shared_records::table all_; ///< guarded by mutex_
+  shard::login_adder logins_;        ///< guarded by mutex_
   base::packed_map packed_;          ///< guarded by mutex_
   std::uint64_t last_revision_ = 0;  ///< guarded by mutex_
   packed_watcher packed_watcher_;
