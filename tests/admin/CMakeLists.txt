@@ -6,7 +6,7 @@ troupe_suites(admin api_test.cpp node_replies_test.cpp operations_test.cpp pages
   files_test.cpp stream_limits_test.cpp time_range_test.cpp)
 
 troupe_scripts(admin TIER standard LABELS admin SCRIPTS api_cost api_devices api_publish
-  api_reading api_settings api_trace cluster_settings ctl_commands ctl http https)
+  api_reading api_settings api_start_script api_trace cluster_settings ctl_commands ctl http https)
 troupe_scripts(admin TIER long LABELS admin SCRIPTS api_accounts api_consumers api_people)
 troupe_scripts(admin TIER standard LABELS admin SCRIPTS api_emqx api_lists api_reference)
 also_with_long_cases(admin_api_lists)

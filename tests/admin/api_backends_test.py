@@ -148,7 +148,7 @@ class OverTheApi(WithService):
         self.api.put(settings, {**self.api.get(settings), "no_match": "allow"})
         self.assertLess(client.publish_acked("other"), 0x80)
         self.assertEqual("deny", self.api.put(settings, {"no_match": "auto"})["no_match"])
-        self.api.put(settings, {"no_match": "deny", "deny_action": "disconnect"}, 400)
+        self.api.put(settings, {"no_match": "deny", "deny_action": "close"}, 400)
         self.api.post(SOURCES + "/built_in_database/rules/all", {"rules": [
             {"topic": "ann/a", "permission": "deny", "action": "all"}]}, 204)
         self.assertEqual(NOT_AUTHORIZED, client.publish_acked("ann/a"))
