@@ -86,6 +86,8 @@ emqx_archive::emqx_archive(std::string path) : path_(std::move(path)) {
       tables_[name.substr(table_folder.size())] = has_mnesia_rows(content);
     else if (name == "cluster.hocon")
       content(settings_, archived_settings_max + 1);
+    else if (name == "META.hocon")
+      content(meta_, 4'096);
     if (settings_.size() > archived_settings_max)
       throw std::runtime_error("the file is larger than 16 MB");
     return true;

@@ -22,6 +22,8 @@ public:
   const std::string& path() const { return path_; }
   /// The text of cluster.hocon, with the certificates and acl.conf in it.
   const std::string& settings() const { return settings_; }
+  /// Whether META.hocon names that security profile.
+  bool is_hardened() const { return meta_.contains("hardened"); }
   /// Whether each table has rows, by its name.
   const std::map<std::string, bool>& tables() const { return tables_; }
   bool has_rows(const std::string& table) const {
@@ -42,6 +44,7 @@ private:
               visit) const;
 
   std::string path_;
+  std::string meta_;
   std::string settings_;
   std::map<std::string, bool> tables_;
   std::set<std::string> namespaces_;

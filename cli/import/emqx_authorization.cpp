@@ -48,6 +48,13 @@ public:
   }
 
 private:
+  emqx_acl_context context_at(std::size_t first_line) const {
+    return {.listeners = &listeners_,
+            .first_line = first_line,
+            .is_hardened =
+              from_.archive() != nullptr && from_.archive()->is_hardened()};
+  }
+
   void carry_source(const hocon_value& source) {
     const auto type = text_or(source.find("type"), "without a type");
     const auto* const archive = from_.archive();
@@ -68,7 +75,7 @@ private:
         "be carried over: add it to the rules in acl.toml");
     if (const auto* const rules = source.find("rules"))
       import_emqx_rules(into_, {*rules->file, rules->text},
-                        {&listeners_, rules->line});
+                        context_at(rules->line));
     else
       carry_file(text_or(source.find("path"), "acl.conf"), place_of(source));
   }
@@ -132,7 +139,7 @@ private:
                                 + " is missing or empty: add it to the "
                                   "command, and import again");
     else
-      import_emqx_rules(into_, file, {&listeners_, 1});
+      import_emqx_rules(into_, file, context_at(1));
   }
 
   /// @returns an empty file if there is none.

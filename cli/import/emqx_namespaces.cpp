@@ -89,6 +89,8 @@ emqx_namespaces::emqx_namespaces(import_draft& into, hocon_value& conf,
   has_tenants_ = take_mountpoints(conf);
   const auto section = conf.take("multi_tenancy").value_or(hocon_value{});
   only_managed_ = is_in_use(section.find("allow_only_managed_namespaces"));
+  if (const auto* const denied = section.find("deny_namespaces"))
+    denied_ = texts_of(*denied);
   max_sessions_ = text_or(section.find("default_max_sessions"), "infinity");
   archive->read(emqx_namespace_table, "key configs extra", [this](auto row) {
     managed_.insert(expect_term(row[0], erlang_term::kind::text).text);
@@ -165,8 +167,8 @@ std::string emqx_namespaces::place(auth::user& user, user_key key,
     with_users_.insert(name);
   else if (with_users_.contains(name))
     return "EMQX admits only the own users of the namespace " + name;
-  if (only_managed_ && !managed_.contains(name))
-    return "EMQX admits only the clients of managed namespaces";
+  if ((only_managed_ && !managed_.contains(name)) || is_among(denied_, name))
+    return "the section multi_tenancy does not admit its namespace";
   if (has_tenants_ && !name.empty() && !base::is_tenant_name(name))
     return "it has the namespace " + name + ", but "
            + std::string{base::tenant_name_help};

@@ -10,6 +10,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <vector>
 
 namespace troupe::cli {
 
@@ -47,6 +48,7 @@ private:
   server::attribute_initializer evaluate_;
   user_key key_ = user_key::user_name;
   std::set<std::string> managed_;
+  std::vector<std::string> denied_;
   std::set<std::string> with_users_; ///< They admit no global user.
   std::map<std::string, std::string> members_;
   std::size_t unplaced_ = 0;

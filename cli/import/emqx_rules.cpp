@@ -307,10 +307,11 @@ private:
       if (lists.addresses.empty())
         return {};
     } else if (name == "security_profile") {
-      into_.leave_out(at_, "the import assumes EMQX's default security "
+      if (!context_.is_hardened)
+        into_.leave_out(at_, "the import assumes EMQX's default security "
                            "profile, legacy. If EMQX_SECURITY_PROFILE is "
                            "hardened, correct this rule in acl.toml");
-      if (!value.is_atom("legacy"))
+      if (!value.is_atom(context_.is_hardened ? "hardened" : "legacy"))
         return {};
     } else {
       if (name == "listener" || name == "zone")

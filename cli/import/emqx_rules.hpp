@@ -16,6 +16,8 @@ struct emqx_acl_context {
   std::size_t first_line = 1;
   /// The file is known to be of EMQX 4.
   bool is_version_4 = false;
+  /// EMQX is known to have had the security profile `hardened`.
+  bool is_hardened = false;
   /// If not null, the rules apply only to its `users` or `clients`.
   const import_rule* among = nullptr;
 };
