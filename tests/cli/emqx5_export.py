@@ -40,9 +40,10 @@ def backup(table: str, rows: Iterable[tuple[Any, ...]], fields: str = "") -> byt
     return b"\x01\x02\x03\x04cXM\x0b" + b"".join(map(item, terms))
 
 
-def archive(settings: str, *more: tarfile.TarInfo, **tables: bytes | None) -> bytes:
+def archive(settings: str, *more: tarfile.TarInfo, meta: bytes = b'version = "5.8.0"\n',
+            **tables: bytes | None) -> bytes:
     """A table that is not given is empty, and one that is None is missing."""
-    files = {"META.hocon": b'edition = ce\nversion = "5.8.0"\n', "cluster.hocon": settings.encode()}
+    files = {"META.hocon": meta, "cluster.hocon": settings.encode()}
     for name, content in {**{x: backup(x, []) for x in FIELDS}, **tables}.items():
         if content is not None:
             files["mnesia/" + name] = content

@@ -78,7 +78,7 @@ class RealBackup(Case):
                     ("till@north", "kiosk", "own", "atm/door kiosk"),
                     ("atm@south", "kiosk", "global", "news")):
                 self.assertEqual(expected, self.allowed(broker, name, topics, client_id, password))
-            self.assertEqual("north/atm/cash", office.take(1)[0].topic)
+            self.assertEqual("north/atm/cash", office.take(1)[0][0])
 
 
 class Conditions(Case):
@@ -113,6 +113,12 @@ class Conditions(Case):
         self.assertNotIn("rule", self.rules())
         self.assertIn('"topic":"a"', (self.made / "imported-users").read_text())
 
+    def test_the_export_names_the_security_profile(self):
+        source = '{type = file, rules = "{allow, {security_profile, legacy}}."}'
+        for profile, has_rule in ((b"legacy", True), (b"hardened", False)):
+            self.take(sources=source, meta=b"security_profile = " + profile)
+            self.assertEqual(has_rule, "rule" in self.rules())
+
 
 class Namespaces(Case):
     OWN = backup(USERS + "_ns", [(*user(b"north", "mqtt:global", b"till"), [])],
@@ -135,12 +141,13 @@ class Namespaces(Case):
         self.assertEqual({"atm@south": "", "till": ""}, self.tenants())
         self.assertIn("tcp:default", self.open_listeners())
 
-    def test_only_managed_namespaces_admit_users_if_emqx_demands_that(self):
-        self.take(PREFIX + MOUNT + "multi_tenancy.allow_only_managed_namespaces = true",
-                  emqx_authn_mnesia=users(b"atm@north", b"atm@south", b"office"),
-                  emqx_mt_config=backup("emqx_mt_config", [(b"north", [], [])],
-                                        "key configs extra"))
-        self.assertEqual({"atm@north": "north"}, self.tenants())
+    def test_a_namespace_that_emqx_does_not_admit_has_no_users(self):
+        for setting in ("allow_only_managed_namespaces = true", "deny_namespaces = [south]"):
+            self.take(PREFIX + MOUNT + "multi_tenancy." + setting,
+                      emqx_authn_mnesia=users(b"atm@north", b"atm@south"),
+                      emqx_mt_config=backup("emqx_mt_config", [(b"north", [], [])],
+                                            "key configs extra"))
+            self.assertEqual({"atm@north": "north"}, self.tenants())
 
     def test_clients_whose_namespace_is_unknown_stay_out(self):
         by_client = PREFIX.replace("username", "clientid")
