@@ -309,8 +309,8 @@ private:
     } else if (name == "security_profile") {
       if (!context_.is_hardened)
         into_.leave_out(at_, "the import assumes EMQX's default security "
-                           "profile, legacy. If EMQX_SECURITY_PROFILE is "
-                           "hardened, correct this rule in acl.toml");
+                             "profile, legacy. If EMQX_SECURITY_PROFILE is "
+                             "hardened, correct this rule in acl.toml");
       if (!value.is_atom(context_.is_hardened ? "hardened" : "legacy"))
         return {};
     } else {
