@@ -97,6 +97,7 @@ NEEDS = {
     "iotdb": maven("tests/rules/sinks/iotdb", "root"),
     "kafka": maven("tests/support/kafka"),
     "kerberos": debian("krb5-kdc krb5-admin-server libsasl2-modules-gssapi-mit", "krb5kdc"),
+    "keycloak": maven("tests/admin/dashboard/keycloak"),
     "kubernetes": Need(("iproute2",), ("kube-apiserver",), implies=("root", "curl", "helm"),
                        prepare=lambda _: fetchers.KUBERNETES.fetch()),
     "ldap": debian("slapd ldap-utils", "slapd"),

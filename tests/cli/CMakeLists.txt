@@ -42,4 +42,7 @@ if(TROUPE_CURL AND TROUPE_LDAP AND TROUPE_MYSQL AND TROUPE_POSTGRESQL AND TROUPE
   endif()
   troupe_scripts(cli TIER standard LABELS cli NEEDS postgresql SCRIPTS import_backends)
 endif()
+if(TROUPE_CURL)
+  troupe_scripts(cli TIER standard LABELS cli NEEDS jwt SCRIPTS import_sso)
+endif()
 start_early(cli_data cli_description cli_import_access cli_import_property)
