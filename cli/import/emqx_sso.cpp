@@ -103,7 +103,10 @@ void import_emqx_sso(import_draft& into, const import_files& from,
     set("ssl.verify", R"("verify_none")");
   const auto obstacle = why_oidc_stays_off(*oidc, read);
   set("enable", obstacle.empty() ? "true" : "false");
-  if (!obstacle.empty())
+  if (obstacle.empty())
+    into.leave_out(at, "dashboard.sso.oidc is carried over without its users, "
+                       "who are added again at their next login");
+  else
     into.leave_out(at, "dashboard.sso.oidc is written with enable = false: "
                          + obstacle + ". Then turn it on");
 }
