@@ -1,5 +1,6 @@
 """During a move, /api/v4 reaches the clients and the users of both brokers."""
 
+import re
 import unittest
 import urllib.parse
 import uuid
@@ -11,6 +12,7 @@ from tests.support.client import Client
 from tests.support.packets import DISCONNECT
 from tests.support.waiting import eventually
 
+BANNED = 0x8A
 FAR = "far/7 +#?&%柜员机"
 FAR_IN_URL = urllib.parse.quote(FAR, safe="")
 
@@ -19,7 +21,7 @@ class ForwardingCase(unittest.TestCase):
     is_troupe = False
 
     def setUp(self):
-        self.other = self.enterContext(OtherBroker("allow_anonymous=true",
+        self.other = self.enterContext(OtherBroker("allow_anonymous=true", "node.name=old",
                                                    is_troupe=self.is_troupe))
         self.broker = self.enterContext(
             linked_broker(self.other, "allow_anonymous=true"))
@@ -48,14 +50,13 @@ class Clients(ForwardingCase):
         self.assertEqual(self.column("/clients/nobody"), [])
         self.assertEqual(self.column("/clients/username/atm"), ["near", FAR])
         self.assertEqual(self.column("/subscriptions/" + FAR_IN_URL, "topic"), ["cmd/far"])
-        self.assertEqual(self.column("/clients"), ["near"])
 
-    def test_a_kick_reaches_the_other_broker_only_without_a_session_here(self):
+    def test_a_kick_ends_the_sessions_on_both_brokers(self):
         twin = self.enterContext(Client(self.other.port)).connect("near")
         for name, client in (("near", self.near), (FAR_IN_URL, self.far)):
             self.assertEqual(self.api.delete("/clients/" + name, 200), {"code": 0})
             self.assertEqual((client.receive() or [DISCONNECT])[0], DISCONNECT)
-        twin.ping()
+        self.assertEqual((twin.receive() or [DISCONNECT])[0], DISCONNECT)
         with Api(self.broker, self.key) as api:
             eventually(lambda: [x for x in entries(api)
                                 if "/api/v4/clients/far" in str(x)])
@@ -87,6 +88,70 @@ class Clients(ForwardingCase):
         self.assertEqual(self.column("/clients/" + FAR_IN_URL, api=api), [FAR])
         api.delete("/clients/" + FAR_IN_URL, 403)
         self.far.ping()
+
+
+class Lists(ForwardingCase):
+    def pages(self, path, limit):
+        """Reads a list page by page. @returns its rows, and the count of the first page."""
+        rows, metas = [], []
+        while not metas or metas[-1]["hasnext"]:
+            self.assertEqual(len(rows), len(metas) * limit)
+            page = self.api.get(f"{path}_limit={limit}&_page={len(metas) + 1}")
+            self.assertTrue(page["data"], page)
+            rows += page["data"]
+            metas.append(page["meta"])
+        self.assertEqual(self.api.data(f"{path}_limit={limit}&_page={len(metas) + 1}"), [])
+        return rows, metas[0]["count"]
+
+    def test_pages_of_any_size_have_the_rows_of_both_brokers_once(self):
+        names = [f"till-{i}" for i in range(11)]
+        for i, name in enumerate(names):
+            port = self.broker.port if i < 4 else self.other.port
+            self.enterContext(Client(port)).connect(name).subscribe(f"tills/{name}", 1)
+        with self.other.api() as there:
+            eventually(lambda: len(there.data("/clients?_like_clientid=till-")) == 7)
+        for limit in (1, 2, 3, 4, 5, 11, 100):
+            for path, key in (("/clients?", "clientid"), ("/subscriptions?", "clientid"),
+                              ("/clients?_like_clientid=till-&", "clientid"),
+                              ("/subscriptions?_match_topic=tills/%23&", "clientid"),
+                              ("/routes?", "topic")):
+                rows, count = self.pages(path, limit)
+                self.assertIn(count, (-1, len(rows)), path)
+                found = [x[key].removeprefix("tills/") for x in rows
+                         if "till-" in x[key] or path.endswith("&")]
+                self.assertEqual(sorted(found), sorted(names), (path, limit))
+        self.assertEqual(self.column("/routes/tills%2Ftill-9", "topic"), ["tills/till-9"])
+
+    def test_nodes_and_their_counters_are_those_of_both_brokers(self):
+        with self.other.api() as there:
+            far, = self.column("/nodes", "node", there)
+        near = self.column("/nodes", "node")[0]
+        for path in ("/nodes", "/brokers", "/stats", "/metrics"):
+            self.assertEqual(self.column(path, "node"), [near, far])
+        self.assertEqual(self.api.data("/nodes/" + far)["node_status"], "Running")
+        self.assertIn("connections.count", self.api.data(f"/nodes/{far}/stats"))
+        for node, found in ((near, ["near"]), (far, [FAR])):
+            self.assertEqual(self.column(f"/nodes/{node}/clients?username=atm"), found)
+            self.assertEqual(self.column(f"/nodes/{node}/clients/username/atm"), found)
+        self.assertEqual(self.column(f"/nodes/{far}/clients/{FAR_IN_URL}"), [FAR])
+        self.assertEqual(self.column(f"/nodes/{far}/clients/near"), [])
+        self.assertEqual(self.column(f"/nodes/{near}/clients/{FAR_IN_URL}"), [])
+        self.assertEqual(self.api.get("/nodes/nowhere")["code"], 102)
+
+    def test_a_ban_holds_on_both_brokers_and_is_listed_once(self):
+        names = [f"stolen-{uuid.uuid4().hex}" for _ in range(3)]
+        for name in names[:2]:
+            self.assertEqual(self.api.post("/banned", {"as": "clientid", "who": name})["code"], 0)
+        with self.other.api() as there:
+            there.post("/banned", {"as": "clientid", "who": names[2], "reason": "only there"})
+        for port in (self.broker.port, self.other.port):
+            self.enterContext(Client(port)).connect(names[0], code=BANNED)
+        rows, count = self.pages("/banned?", 2)
+        self.assertEqual((sorted(x["who"] for x in rows), count), (sorted(names), 3))
+        for name in names:
+            self.assertEqual(self.api.delete("/banned/clientid/" + name, 200), {"code": 0})
+            for port in (self.broker.port, self.other.port):
+                self.enterContext(Client(port)).connect(name)
 
 
 class Accounts(ForwardingCase):
@@ -141,6 +206,23 @@ class Outages(ForwardingCase):
             {"clientid": name, "topic": "b"} for name in ("near", FAR)], 503)["data"]
         self.assertEqual([row["code"] for row in rows], [0, 102])
         self.assertEqual(self.column("/clients/near"), ["near"])
+
+    def test_only_the_listed_routes_succeed_without_the_other_broker(self):
+        routes = self.api.data("/")
+        self.other.kill()
+        body = {"clientid": "nobody", "username": "nobody", "password": "secret", "topic": "a",
+                "payload": "", "as": "clientid", "who": "nobody", "action": "pub",
+                "access": "allow"}
+        answered = set()
+        for method, path in ((x["method"], x["path"]) for x in routes):
+            target = re.sub(r"\{\w+\}", "nobody", path.replace("{as}", "clientid"))
+            sent = {k: v for k, v in body.items() if (path, k) != ("/acl", "clientid")}
+            sent = [sent] if path.endswith("_batch") else sent
+            if self.api.ask(method, target, sent if method in ("POST", "PUT") else None)[0] != 503:
+                answered.add(f"{method} {path}")
+        self.assertEqual(
+            {x for x in answered if not x.startswith(("GET /auth_", "GET /acl/"))},
+            {"POST /mqtt/publish", "POST /mqtt/publish_batch", "GET /emqx_prometheus", "GET /"})
 
     def test_repeating_a_change_completes_it_on_the_other_broker(self):
         user = {"username": "new", "password": "first"}

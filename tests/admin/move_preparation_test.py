@@ -207,11 +207,31 @@ class Retained(WithOtherBroker):
         topics = [old, unlinked, newer, self.prefix + "absent", "$SYS/brokers"]
         self.assertEqual({"copied": 1, "not_linked": 1, "kept": 1, "absent": 1},
                          self.copy(topics)["counts"])
-        self.assertEqual({"kept": 3, "absent": 1}, self.copy(topics)["counts"])
+        self.assertEqual({"copied": 1, "not_linked": 1, "kept": 1, "absent": 1},
+                         self.copy(topics)["counts"])
         self.assertEqual([b"old", b"new"], [self.retained_here(x).payload for x in (old, newer)])
         writer.publish_acked(self.prefix + "marker")
         for x in watchers:
             self.assertEqual([(self.prefix + "marker", b"")], x.take(1))
+
+    def test_a_later_copy_replaces_or_deletes_an_earlier_one_but_no_value_of_our_own(self):
+        topics = [self.prefix.replace("cmd", "door") + x for x in "abcde"]
+        opens, goes, goes_unlisted, ours, ours_too = topics
+        for topic in topics:
+            self.sender.publish_acked(topic, b"closed", retain=True)
+        self.link(SIXTEEN_SHARDS)
+        self.copy(topics)
+        writer = self.client(self.broker, "writer")
+        for topic in (ours, ours_too):  # Even an equal value is newer.
+            writer.publish_acked(topic, b"closed", retain=True)
+        for topic in topics:
+            self.sender.publish_acked(topic, b"open" if topic in (opens, ours) else b"", True)
+        self.assertEqual({"not_linked": 1, "deleted": 2, "kept": 1, "absent": 1},
+                         self.copy([x for x in topics if x != goes_unlisted])["counts"])
+        self.assertEqual(sorted([opens, ours, ours_too]),
+                         sorted(x["topic"] for x in self.broker.ask("retained", "list", "door/#")))
+        self.assertEqual([b"open", b"closed", b"closed"],
+                         [self.retained_here(x).payload for x in (opens, ours, ours_too)])
 
     def test_lists_come_as_people_save_them(self):
         names = self.retain("a,b", "\u4e0a\u6d77\u5206\u884c;\u4e00\u53f7", "c d")
@@ -266,7 +286,7 @@ class Retained(WithOtherBroker):
             self.client(cluster.nodes[0], "sender")
             for n, self.broker in enumerate(cluster.nodes):
                 counts = self.copy(topics[:n + 2])["counts"]
-                self.assertEqual({"copied": 1, "kept": n + 1} if n else {"copied": 2}, counts)
+                self.assertEqual({"copied": n + 2}, counts)
                 eventually(lambda: self.move("check")["counts"] == {"on_both_sides": 1})
             self.assertEqual(0, cluster.nodes[0].ctl("cluster", "verify").returncode)
 

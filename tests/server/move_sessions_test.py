@@ -313,7 +313,7 @@ class Sessions(MoveCase):
             self.send(self.other.port, "cmd/a", sent[-1:])
             self.wire.count = 1
 
-        self.wire.arm("a", UNSUBSCRIBE, 1, pass_the_queue, goes_on=True)
+        self.wire.arm("a", DISCONNECT, 1, pass_the_queue, goes_on=True)
         self.assertEqual(self.move("back", self.list_of("a"), code=1)["failed"], 1)
         self.assertIn("a: its messages come too often", self.errors)
         eventually(lambda: not self.is_there("a"))

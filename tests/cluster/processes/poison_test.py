@@ -269,7 +269,7 @@ class Poison(unittest.TestCase):
             eventually(lambda: all(x.handled == [*INNOCENT, b"poison"] for x in own))
             eventually(lambda: b"poison" in group[0].handled + group[1].handled)
             eventually(lambda: len(odd.handled) == 50)
-            eventually(lambda: letters(other) == {"sessions": 1})  # Its client is away.
+            eventually(lambda: letters(other) == {})  # also that of the client that is away
             publish(other, "plant/1", b"marker")
             eventually(lambda: b"marker" in healthy.handled)
             self.assertEqual(healthy.handled.count(b"poison"), 1)
