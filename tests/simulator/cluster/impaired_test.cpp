@@ -1,10 +1,13 @@
-// Stories of nodes with a thin line, a frozen clock or nearly full disks.
+// Stories of nodes with a thin line, a frozen clock, or slow or full disks.
 
+#include "actors/shards/reactor.hpp"
 #include "tests/simulator/cluster/stories.hpp"
 
 #include <boost/test/unit_test.hpp>
 
 #include <algorithm>
+#include <array>
+#include <cstdint>
 #include <string>
 
 BOOST_AUTO_TEST_SUITE(impaired_test)
@@ -50,6 +53,43 @@ void a_viewer_overloads_its_line(stage& on) {
   on.expect("the till is served",
             [&] { return till.connected() && till.under_way() == 0; });
   on.end(node);
+}
+
+/// Each read ends only after another entry that needs one has been committed.
+void a_leader_always_waits_for_rows(stage& on) {
+  constexpr auto reads = troupe::actors::node_storage::work::read;
+  constexpr unsigned rounds = 150;
+  on.lead(0, "paid");
+  auto& till = on.add({.id = "till"});
+  on.come(till, 0);
+  const std::array devices{&on.add({.id = "first"}), &on.add({.id = "second"})};
+  on.come(*devices[0], 1);
+  on.come(*devices[1], 2);
+  auto& leader = on.cluster().on(0);
+  on.cluster().stall(0, reads, 1h);
+  for (unsigned round = 0, level = 0; round < rounds && on.sound(); ++round) {
+    for (auto* device : devices) {
+      std::string topic;
+      do
+        topic = "state/" + std::to_string(++level);
+      while (!stage::same_shard(topic, "paid"));
+      device->publish(topic, {.retain = true});
+    }
+    if (round == rounds / 2)
+      till.publish("paid", {.retain = true});
+    on.advance(25ms);
+    leader.step(reads);
+    on.advance(25ms);
+  }
+  if (till.under_way() != 0)
+    on.violated("live", "the leader's own client is not served");
+  std::int64_t resident = 0;
+  for (const auto& reactor : leader.node().shared().reactors)
+    resident += reactor->numbers().resident_rows.load();
+  if (resident > rounds)
+    on.violated("live", std::to_string(resident) + " rows stay in memory");
+  on.cluster().end_stalls();
+  on.end(0);
 }
 
 void a_clock_stands_still_three_times(stage& on) {
@@ -162,6 +202,10 @@ BOOST_AUTO_TEST_CASE(the_drift_of_an_idle_edge_refuses_no_quick_reconnect) {
   ends_well(story, shape);
   shape.version = released_version;
   ends_well(story, shape);
+}
+
+BOOST_AUTO_TEST_CASE(a_busy_leader_serves_its_clients_and_releases_rows) {
+  ends_well(a_leader_always_waits_for_rows);
 }
 
 BOOST_AUTO_TEST_CASE(a_frozen_clock_expires_no_fresh_message) {
