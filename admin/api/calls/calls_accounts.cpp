@@ -223,7 +223,7 @@ config::auth_users user_settings(api_server& api) {
 /// @returns what is wrong with the password, or nothing.
 std::string set_password(api_server& api, auth::user& into,
                          const std::string& password) {
-  server::password_hasher hasher{settings};
+  server::password_hasher hasher{user_settings(api)};
   const auto work = [&] {
     ::setpriority(PRIO_PROCESS, static_cast<id_t>(::gettid()), nice);
     return hasher.run(into, password);
@@ -504,7 +504,7 @@ api_result import_users(api_server& api, const api_request& request) {
     {request.parameter("encoding"), base::named_with::parameter});
   if (!file)
     return to_api(file.error());
-  server::password_hasher hasher{user_settings(api)};
+  server::password_hasher hasher{settings};
   const auto work = [&] {
     ::setpriority(PRIO_PROCESS, static_cast<id_t>(::gettid()), nice);
     auto read = auth::import_users(file->text, options);
