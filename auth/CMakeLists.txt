@@ -10,7 +10,7 @@ target_link_libraries(troupe_auth PRIVATE troupe_re2)
 troupe_batch(troupe_auth acl_authorizer.cpp address.cpp address_key.cpp
   authorization_chain.cpp ban_patterns.cpp certificate_authenticator.cpp glob.cpp guard.cpp
   acl_file.cpp ban_file.cpp ban_list.cpp flapping.cpp hash_pool.cpp acl_json.cpp
-  scram_keys.cpp forwarded_for.cpp)
+  scram_keys.cpp forwarded_for.cpp subject_spelling.cpp)
 troupe_hot_batch(troupe_auth acl.cpp rule_filter.cpp filter_forest.cpp decision_cache.cpp
   authentication_chain.cpp hooks/hook_table.cpp)
 troupe_batch(troupe_auth file_authenticator.cpp password_hash_parse.cpp password_hash.cpp

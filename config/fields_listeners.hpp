@@ -325,7 +325,8 @@ inline const auto fields<ssl_options> = field_list{
         reload::hot,
         "Which part of a client's certificate is its user name: the common "
         "name, the whole subject, or the SHA-256 of the certificate. A PROXY "
-        "header has only the common name."},
+        "header has only the common name. `dn_emqx` and `dn_mosquitto` spell "
+        "the subject as those brokers do."},
   field{&ssl_options::peer_cert_as_clientid, "peer_cert_as_clientid",
         reload::hot,
         "Which part of a client's certificate is its client identifier. The "
@@ -362,7 +363,8 @@ inline const auto fields<websocket> = field_list{
         "mqtt_path",
         {1, 1'024, "bytes"},
         reload::hot,
-        "The URL path of the WebSocket endpoint. Other paths get status 404."},
+        "The URL path of the WebSocket endpoint, or `*` for any. Other paths "
+        "get status 404."},
   field{&websocket::subprotocols, "supported_subprotocols", reload::hot,
         "The supported subprotocols. The first one that the client offers and "
         "this list contains is chosen."},

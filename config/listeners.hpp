@@ -15,10 +15,18 @@ inline constexpr std::array<std::string_view, 5> listener_kinds{
   "tcp", "ssl", "ws", "wss", "unix"};
 
 /// Which part of a client's certificate replaces the name in CONNECT.
-enum class certificate_part : std::uint8_t { disabled, cn, dn, fingerprint };
+enum class certificate_part : std::uint8_t {
+  disabled,
+  cn,
+  dn,
+  fingerprint,
+  dn_emqx,
+  dn_mosquitto
+};
 template <>
 inline constexpr std::array choices<certificate_part> =
-  std::to_array<std::string_view>({"disabled", "cn", "dn", "fingerprint"});
+  std::to_array<std::string_view>(
+    {"disabled", "cn", "dn", "fingerprint", "dn_emqx", "dn_mosquitto"});
 
 enum class verify_mode : std::uint8_t { verify_none, verify_peer };
 template <>
@@ -33,8 +41,8 @@ inline constexpr std::array choices<tls_version> =
 /// How many packets a frame to a client may have.
 enum class piggyback : std::uint8_t { single, multiple };
 template <>
-inline constexpr std::array
-  choices<piggyback> = std::to_array<std::string_view>({"single", "multiple"});
+inline constexpr std::array choices<piggyback> =
+  std::to_array<std::string_view>({"single", "multiple"});
 
 // GCC 12 does not take lists of strings as initialisers of members here.
 inline text_list all_versions() { return {{"3.1", "3.1.1", "5.0"}}; }

@@ -263,7 +263,7 @@ void checker::socket_path() {
 
 void checker::websocket(const std::string& section,
                         const config::websocket& of) {
-  if (!of.path.starts_with('/'))
+  if (!of.path.starts_with('/') && of.path != "*")
     problems_.push_back(
       about(section + ".mqtt_path", "does not begin with a slash"));
   if (of.fail_if_no_subprotocol && of.subprotocols.texts.empty())

@@ -33,6 +33,8 @@ enum class certificate_part : std::uint8_t {
   common_name,
   subject,
   fingerprint,
+  emqx_subject,
+  mosquitto_subject,
 };
 
 /// So many in a time, and so many at once after a pause.

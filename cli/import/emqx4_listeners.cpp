@@ -157,7 +157,8 @@ public:
       if (!is_in_use(value))
         continue;
       if (text_or(conf_.take(own + "verify"), "") == "verify_peer")
-        into_.set_text(key + "ssl_options." + name, value->text,
+        into_.set_text(key + "ssl_options." + name,
+                       value->text == "dn" ? "dn_emqx" : value->text,
                        place_of(*value));
       else if (is_in_use(listener.find("proxy_protocol")))
         into_.set_text(key + "ssl_options." + name,

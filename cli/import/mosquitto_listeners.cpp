@@ -76,6 +76,8 @@ public:
       options_(listener.from->options) {}
 
   void run() {
+    // Mosquitto admits a denied Will, and a long client ID in MQTT 3.1.
+    into_.set(listener_.key("lenient"), "true", listener_.from->at);
     if (const auto* const option = options_.find("bind_interface"))
       into_.leave_out(option->at, "bind_interface cannot be carried over, so "
                                     + listener_.key("bind")
@@ -83,6 +85,9 @@ public:
                                     + option->value);
     if (const auto* const option = options_.find("mount_point")) {
       set_text("mountpoint", option->value, *option);
+      into_.leave_out(option->at,
+                      "subscribers get topics without the mount_point, which "
+                      "Mosquitto 2.0.11 leaves in front of them");
       if (option->value.find("${") != std::string::npos)
         close(*option, "${ in a mountpoint begins a placeholder here");
     }
@@ -130,10 +135,9 @@ private:
     if (const auto* const option = options_.find("websockets_origin"))
       into_.set(listener_.key("websocket.check_origins"),
                 '[' + config::quoted(option->value) + ']', option->at);
-    into_.leave_out(listener_.from->at,
-                    "Mosquitto accepts WebSocket clients at any path, and this "
-                    "broker only at /mqtt; set websocket.mqtt_path if your "
-                    "clients use another path");
+    const auto& at = listener_.from->at;
+    into_.set_text(listener_.key("websocket.mqtt_path"), "*", at);
+    into_.set(listener_.key("websocket.fail_if_no_subprotocol"), "false", at);
   }
 
   void carry_tls() {
@@ -177,7 +181,8 @@ private:
     if (!listener_.names_by_certificate())
       return;
     set_text("ssl_options.peer_cert_as_username",
-             options_.is_not_false("use_identity_as_username") ? "cn" : "dn",
+             options_.is_not_false("use_identity_as_username") ? "cn"
+                                                               : "dn_mosquitto",
              origin);
     into_.set(listener_.key("enable_authn"), "false", origin.at);
   }
@@ -239,10 +244,17 @@ import_mosquitto_listeners(import_draft& into, const import_files& from,
   }
   for (const auto& listener : all)
     mosquitto_listener_importer{into, from, conf, listener}.run();
-  if (conf.listeners.empty()) // Mosquitto serves both loopback addresses then
+  if (conf.listeners.empty()) { // Mosquitto serves both loopback addresses then
     bind_ipv6(into, "listeners.tcp.default-ipv6", "[::1]:1883", main);
-  else if (!ids.contains("tcp:default"))
+    into.set("listeners.tcp.default.lenient", "true", main);
+    into.set("listeners.tcp.default-ipv6.lenient", "true", main);
+  } else if (!ids.contains("tcp:default")) {
     into.set("listeners.tcp.default.enable", "false", main);
+  }
+  into.set("mqtt.max_topic_levels", "201", main);
+  if (conf.options.value("sys_interval") != "0")
+    into.leave_out(main, "monitors find no statistics below $SYS/broker/ here; "
+                         "give them $SYS/brokers/#, or /metrics at http.bind");
   return all;
 }
 

@@ -7,6 +7,7 @@
 #include "auth/hooks/hook_table.hpp"
 #include "auth/lockout_name.hpp"
 #include "auth/placeholders.hpp"
+#include "auth/subject_spelling.hpp"
 #include "auth/tenant_name.hpp"
 #include "protocol/safe_text.hpp"
 #include "protocol/topic.hpp"
@@ -51,20 +52,24 @@ split_will(std::string_view topic) {
           topic.substr(topic.size() - size)};
 }
 
-/// @returns null for `none`.
-const std::string* part_of(const net::peer_certificate& from,
-                           certificate_part which) {
+/// @returns nullopt for `none`.
+std::optional<std::string> part_of(const net::peer_certificate& from,
+                                   certificate_part which) {
   switch (which) {
   case certificate_part::common_name:
-    return &from.common_name;
+    return from.common_name;
   case certificate_part::subject:
-    return &from.subject;
+    return from.subject;
   case certificate_part::fingerprint:
-    return &from.fingerprint;
+    return from.fingerprint;
+  case certificate_part::emqx_subject:
+    return auth::emqx_subject(from.subject);
+  case certificate_part::mosquitto_subject:
+    return auth::mosquitto_subject(from.subject);
   case certificate_part::none:
     break;
   }
-  return nullptr;
+  return std::nullopt;
 }
 
 } // namespace
@@ -122,14 +127,14 @@ login::take_names_of_certificate(const login_surroundings& at) {
   const auto fits = [](const std::string& name, std::size_t longest) {
     return name.size() <= longest && protocol::is_valid_utf8(name);
   };
-  if (const auto* name = part_of(*at.certificate, options.username_from)) {
+  if (const auto name = part_of(*at.certificate, options.username_from)) {
     if (!fits(*name, 0xFFFF))
       return no(reason_code::bad_user_name_or_password,
                 "the name in the certificate is not a valid User Name");
     account_->user_name = *name;
   }
-  if (const auto* id = part_of(*at.certificate, options.clientid_from);
-      id != nullptr && !id->empty()) {
+  if (const auto id = part_of(*at.certificate, options.clientid_from);
+      id && !id->empty()) {
     if (!fits(*id, at.listener.mqtt().max_clientid_len))
       return no(reason_code::client_identifier_not_valid,
                 "the name in the certificate is not a valid Client Identifier, "
