@@ -42,10 +42,11 @@ base::result<bool> object_upload::settle_previous() {
   if (note_.upload.empty())
     return false;
   auto client = context_.action.client_for(note_.bucket, context_.stop);
-  const auto exists =
-    client.abort_upload(note_.key, note_.upload).and_then([&] {
-      return client.exists(note_.key);
-    });
+  const auto look = [&] { return client.exists(note_.key); };
+  // A finished upload is not aborted, since its parts are the object's now.
+  auto exists = look();
+  if (exists && !*exists)
+    exists = client.abort_upload(note_.key, note_.upload).and_then(look);
   if (exists)
     return exists;
   // The action may have moved because the old bucket is gone.
