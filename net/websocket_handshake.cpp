@@ -277,7 +277,9 @@ websocket_answer answer(const request& in, const websocket_settings& settings,
   if (in.method() != http::verb::get)
     return refuse_upgrade(405, "Method Not Allowed", "the method is not GET",
                           "Allow: GET\r\n");
-  if (settings.path != "*" && path_of(in.target()) != settings.path)
+  if (const auto path = path_of(in.target()); settings.path != "*"
+                                              && path != settings.path
+                                              && path != settings.path + '/')
     return refuse_upgrade(404, "Not Found",
                           "there is nothing at this path: MQTT is at "
                             + settings.path);

@@ -488,6 +488,11 @@ private:
                   value->text == "hash" ? R"("hash_clientid")"
                                         : toml_of(*value),
                   place_of(*value), if_refused::omit);
+    if (const auto* interval = conf_.take("broker.sys_interval"))
+      into_.leave_out(place_of(*interval),
+                      "$SYS has fewer statistics here, and writes "
+                      "stats/connections.count as stats/connections/count; see "
+                      "docs/reference/monitoring.md");
     if (const auto* time = conf_.take("retainer.expiry_interval");
         time != nullptr && time->text != "0")
       into_.set("retainer.msg_expiry_interval", duration_of(*time),

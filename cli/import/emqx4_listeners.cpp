@@ -167,6 +167,22 @@ public:
     }
   }
 
+  /// Names what works on such a listener of EMQX, and not here.
+  void note_differences(const emqx_listener& listener) {
+    const auto& own = prefixes_.at(listener.emqx_id);
+    if (text_or(conf_.take(own + "verify"), "") == "verify_peer")
+      into_.leave_out(listener.at,
+                      '[' + listener.section
+                        + "] refuses client certificates with SHA-1 or a "
+                          "1,024-bit RSA key; for such devices, append "
+                          ":@SECLEVEL=0 to ssl_options.ciphers");
+    if (listener.is_websocket())
+      into_.leave_out({listener.at.file},
+                      "WebSocket listeners answer a health check's plain GET "
+                      "with 426 instead of 400, and refuse an X-Forwarded-For "
+                      "that is no address, such as unknown");
+  }
+
   void carry_global_settings(const std::string& zone_name) {
     const auto zone = "zone." + zone_name + '.';
     for (const auto name : overridable_mqtt_keys)
@@ -363,6 +379,7 @@ std::vector<emqx_listener> import_emqx4_listeners(import_draft& into,
       if (listener.find("zone") == nullptr)
         listener.zone.clear();
       importer.carry_own_settings(listener);
+      importer.note_differences(listener);
       listener.settings = nullptr;
     }
   } else {

@@ -94,6 +94,12 @@ void import_draft::repair_topics(import_rule& rule) {
   std::vector<import_topic> usable;
   for (auto& topic : rule.topics) {
     const auto why = topic.problem();
+    if (!rule.allow && rule.action != "publish" && !topic.literal
+        && topic.filter != "#" && !topic.filter.starts_with('$')
+        && !std::exchange(has_overlap_note_, true))
+      leave_out(rule.from,
+                "a deny rule also refuses wider subscriptions here, such as "
+                "a/# for a/secret, unless an earlier rule allows them");
     if (why.empty()) {
       usable.push_back(std::move(topic));
     } else if (rule.allow || topic.matches_nothing()) {

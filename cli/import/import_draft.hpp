@@ -186,6 +186,7 @@ private:
   std::string bans_text_;
   bool asks_ = false;
   bool has_tenants_ = false;
+  bool has_overlap_note_ = false;
   std::vector<std::string> backend_tables_;
   std::vector<std::string> hook_tables_;
   bool has_incomplete_logins_ = false;
