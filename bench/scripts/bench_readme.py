@@ -19,6 +19,7 @@ class Headline:
     row: str
     figure: int
     labels: tuple[str, str]
+    section: str = "traffic"
 
 
 P99 = ("The same load: p99 latency, ms", "同一负载：p99 延迟（ms）")
@@ -26,23 +27,24 @@ HEADLINES = (
     Headline("few-paced", 1, ("200 commands a second to 100 devices: median latency, ms",
                               "每秒向 100 台设备下发 200 条指令：延迟中位数（ms）")),
     Headline("few-paced", 2, P99),
+    Headline("sync4-few-paced", 1,
+             ("The same load on disks whose syncs take 4 ms longer: median latency, ms",
+              "同一负载，磁盘每次同步多用 4 ms：延迟中位数（ms）"), "disks"),
     Headline("few-steady", 5, ("Commands to 100 devices at the best steady rate, per second",
                                "向 100 台设备下发指令的最高稳定速率（条/秒）")),
     Headline("uplink-5000", 1, ("5,000 readings a second from 10,000 devices: median latency, ms",
                                 "1 万台设备每秒上报 5,000 条：延迟中位数（ms）")),
     Headline("uplink-5000", 2, P99),
-    Headline("flood-uplink", 9, ("Readings at full speed: acknowledged messages lost",
-                                 "全速上报：丢失的已确认消息（条）")),
     Headline("flood-pictures", 5, ("Pictures of 200 KB at full speed, delivered per second",
                                    "全速发送 200 KB 的图片：投递速率（条/秒）")),
     Headline("arrive-first", 0, ("CPU time for a device's first connect, µs",
                                  "设备首次连接的 CPU 时间（µs）")))
 FIRST_COLUMN = ("Load and measure", "负载与指标")
 METHOD = ("""\
-The brokers got each load in turn. Each figure is the median of {rounds} rounds, in which a \
-continuous load lasts at least {seconds:g} s.
+The brokers got each load in turn. Each figure is the median of at least {rounds} rounds, in which \
+a continuous load lasts at least {seconds:g} s.
 """, """\
-各 Broker 轮流运行同一负载。每项数据是 {rounds} 轮的中位数，每轮的持续负载至少运行 {seconds:g} 秒。
+各 Broker 轮流运行同一负载。每项数据是至少 {rounds} 轮的中位数，每轮的持续负载至少运行 {seconds:g} 秒。
 """)
 RABBITMQ_NOTE = ("""\
 RabbitMQ uses quorum queues, which also sync to three disks. A dash means no result: RabbitMQ ran
@@ -57,25 +59,42 @@ class NotMeasured(Exception):
     """The page lacks something that the READMEs show."""
 
 
-def render_figures(page: str, language: int) -> str:
-    section = SECTIONS["traffic"]
-    text = page.partition(f"\n## {section.heading}\n")[2].partition("\n## ")[0]
-    lines = [x.split(" | ") for x in re.findall(r"(?m)^\| (.*) \|$", text)]
-    cells = {(x[0], x[1]): x[2:] for x in lines}
-    names = cells.get(("Load", "Measure"), [])
-    columns = [i for broker in ("Troupe", "RabbitMQ", "EMQX")
-               for i, name in enumerate(names) if name.startswith(broker)]
-    run = re.search(r"rounds: (\d+); seconds: ([\d.]+); seconds of a flood: ([\d.]+)", text)
-    if not run:
-        raise NotMeasured(f'the rounds and seconds of "{section.heading}"')
-    table = [[FIRST_COLUMN[language], *(names[i] for i in columns)], ["---"] * (1 + len(columns))]
-    for headline in HEADLINES:
-        line, = (x for x in section.lines if (x.row, x.figure) == (headline.row, headline.figure))
-        figures = cells.get((line.load, line.measure), ["-"])
+class PageSection:
+    """The table and the method of one section of the page."""
+
+    def __init__(self, page: str, key: str):
+        self.section = SECTIONS[key]
+        text = page.partition(f"\n## {self.section.heading}\n")[2].partition("\n## ")[0]
+        lines = [x.split(" | ") for x in re.findall(r"(?m)^\| (.*) \|$", text)]
+        self.cells = {(x[0], x[1]): x[2:] for x in lines}
+        self.brokers = self.cells.get(("Load", "Measure"), [])
+        run = re.search(r"rounds: (\d+); seconds: ([\d.]+)(?:; seconds of a flood: ([\d.]+))?",
+                        text)
+        if not run:
+            raise NotMeasured(f'the rounds and seconds of "{self.section.heading}"')
+        self.rounds = int(run[1])
+        self.seconds = min(float(x) for x in run.groups()[1:] if x)
+
+    def figures(self, headline: Headline) -> dict[str, str]:
+        """By the name of the broker."""
+        line, = (x for x in self.section.lines
+                 if (x.row, x.figure) == (headline.row, headline.figure))
+        figures = self.cells.get((line.load, line.measure), ["-"])
         if figures[0] == "-":
             raise NotMeasured(f"Troupe's result of {line.row}")
-        table.append([headline.labels[language], *(figures[i] for i in columns)])
-    method = METHOD[language].format(rounds=run[1], seconds=min(float(run[2]), float(run[3])))
+        return dict(zip(self.brokers, figures))
+
+
+def render_figures(page: str, language: int) -> str:
+    sections = {x.section: PageSection(page, x.section) for x in HEADLINES}
+    names = [name for broker in ("Troupe", "RabbitMQ", "EMQX")
+             for name in sections["traffic"].brokers if name.startswith(broker)]
+    table = [[FIRST_COLUMN[language], *names], ["---"] * (1 + len(names))]
+    for headline in HEADLINES:
+        figures = sections[headline.section].figures(headline)
+        table.append([headline.labels[language], *(figures.get(x, "-") for x in names)])
+    method = METHOD[language].format(rounds=min(x.rounds for x in sections.values()),
+                                     seconds=min(x.seconds for x in sections.values()))
     has_rabbitmq = any(x.startswith("RabbitMQ") for x in names)
     return ("".join(f"| {' | '.join(x)} |\n" for x in table) + f"\n{method}"
             + RABBITMQ_NOTE[language] * has_rabbitmq)

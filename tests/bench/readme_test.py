@@ -27,12 +27,15 @@ def result(x: int) -> Result:
 
 def page(peers: bool = True, without: str = "", flood_seconds: int = 60, **failures: object) -> str:
     values = {"troupe": 1, "rabbitmq": 2, "running": 3}
-    rows = {row.name: {"rounds": {x: [result(values[x])] for x in row.brokers
-                                  if peers or x == "troupe"}, **failures}
-            for row in SECTIONS["traffic"].rows() if row.name != without}
     machine = {"rounds": 4, "seconds": 12, "seconds of a flood": flood_seconds}
     names = {"peer": "EMQX 4", "rabbitmq": "RabbitMQ 4"} if peers else {}
-    return "\n" + render(SECTIONS["traffic"], {"machine": machine, "rows": rows, **names})
+    text = ""
+    for section in (SECTIONS["traffic"], SECTIONS["disks"]):
+        rows = {row.name: {"rounds": {x: [result(values[x])] for x in row.brokers
+                                      if peers or x == "troupe"}, **failures}
+                for row in section.rows() if row.name != without}
+        text += "\n" + render(section, {"machine": machine, "rows": rows, **names})
+    return text
 
 
 class ReadmeTest(unittest.TestCase):
@@ -44,6 +47,7 @@ class ReadmeTest(unittest.TestCase):
             self.assertIn("| Troupe | RabbitMQ 4 | EMQX 4 |\n", new)
             self.assertRegex(new, r"\| 1 \| 2 \| 3 \|\n.*p99.*\| 10 \| 20 \| 30 \|\n")
             self.assertIn("| 10 | - | 30 |\n", new)
+            self.assertRegex(new, r"4 ms.*\| 1 \| 2 \| - \|\n")
             self.assertEqual(filled(new, page(), language), new)
             for each in (text, new):
                 self.assertLessEqual(len(re.findall(r"(?m)^\|", each)), 2 + 8)
@@ -63,7 +67,7 @@ class ReadmeTest(unittest.TestCase):
         self.assertIn("| 1 | 2 | - |\n", filled(self.texts[0], page(failures=["it ended"]), 0))
 
     def test_an_incomplete_page_is_refused(self) -> None:
-        for incomplete in (page(without="few-steady"), ""):
+        for incomplete in (page(without="few-steady"), page(without="sync4-few-paced"), ""):
             with self.assertRaises(NotMeasured):
                 filled(self.texts[0], incomplete, 0)
 
