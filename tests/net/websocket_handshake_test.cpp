@@ -156,7 +156,7 @@ BOOST_AUTO_TEST_CASE(each_refusal_says_what_is_wrong) {
     {with(good(), "GET", "HEAD /mqtt HTTP/1.1"), 405, "the method is not GET"},
     {with(good(), "GET", "GET / HTTP/1.1"), 404,
      "there is nothing at this path: MQTT is at /mqtt"},
-    {with(good(), "GET", "GET /mqtt/ HTTP/1.1"), 404,
+    {with(good(), "GET", "GET /mqtt/x HTTP/1.1"), 404,
      "there is nothing at this path: MQTT is at /mqtt"},
     {with(good(), "GET", "GET /MQTT HTTP/1.1"), 404,
      "there is nothing at this path: MQTT is at /mqtt"},
