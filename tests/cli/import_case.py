@@ -71,7 +71,11 @@ class InFolder(unittest.TestCase):
         file = self.made / "troupe.toml"
         checked = troupe("config", "check", "--config", file)
         self.assertEqual(0, checked.returncode, checked.stderr)
-        return tomllib.loads(file.read_text())
+        rules = self.made / "imported-rules.toml"
+        settings = tomllib.loads(file.read_text())
+        if "imported_rules_file" in settings:
+            settings |= tomllib.loads(rules.read_text())
+        return settings
 
     def rules(self) -> dict[str, Any]:
         return tomllib.loads((self.made / "acl.toml").read_text())

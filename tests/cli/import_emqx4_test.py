@@ -470,7 +470,7 @@ class Running(Installation):
                   for name, status in (("erp", True), ("off", False))]))
         self.imported(data, self.install(auth_mnesia="auth.mnesia.password_hash = sha256\n",
                                          management=""))
-        self.assertEqual("erp:s3cret\n", (self.made / "api_keys").read_text())
+        self.assertEqual(["erp"], [json.loads(x)["api_key"] for x in self.imported_users("key")])
         with self.serving() as broker:
             self.assertEqual(BAD_LOGIN, login(broker.port, "ann", "wrong"))
             ann = self.client(broker.port, "ann")

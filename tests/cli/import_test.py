@@ -299,12 +299,10 @@ class Emqx(InFolder):
         self.assertNotIn("api_key", self.settings())
         keys = self.write("default_api_key.conf", "shop:c2hvcA:viewer\n")
         self.bring("emqx", conf, more=("--replace",))
-        self.assertEqual({"bootstrap_file": str(keys)},
-                         self.settings()["api_key"])
+        self.assertNotIn("api_key", self.settings())
+        self.assertEqual(1, len(self.imported_users("key")))
         keys.write_text("shop\n")
-        checked = troupe("config", "check", "--config",
-                         self.made / "troupe.toml")
-        self.assertIn("default_api_key.conf:1", checked.stderr)
+        self.assertIn("default_api_key.conf:1", self.bring("emqx", conf, more=("--replace",)))
 
     def test_rules_never_allow_more_than_before(self) -> None:
         said = self.bring("emqx", *self.files())
