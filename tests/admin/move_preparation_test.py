@@ -13,8 +13,10 @@ from tests.support.broker import SIXTEEN_SHARDS, Broker
 from tests.support.broker_pair import EMQX, OtherBroker, linked_broker
 from tests.support.client import Client
 from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster
+from tests.support.emqx_stand_ins import EmqxApi
 from tests.support.packets import (PUBACK, PUBCOMP, PUBLISH, PUBREC, PUBREL, acknowledgement,
                                    publish_packet, read_publish, string)
+from tests.support.targets.threaded_server import web_server
 from tests.support.tenants import ANY_CLAIMS
 from tests.support.tiers import long_tier
 from tests.support.waiting import eventually
@@ -98,6 +100,25 @@ class Check(WithOtherBroker):
         self.assertIn("Checked 5 clients and 5 subscriptions", text)
         good.ping()
         self.assertEqual(["twice"], [x["clientid"] for x in self.broker.ask("clients", "list")])
+
+    def test_it_decides_about_a_subscription_as_a_resumed_session_does(self):
+        emqx = EmqxApi(self.other)
+        (self.folder / "acl.toml").write_text(ACL)
+        self.broker = self.enterContext(Broker(
+            *self.other.link_settings(
+                ["site/#", "v2/#"],
+                api=f"http://127.0.0.1:{self.enterContext(web_server(emqx.answer)).port}"),
+            f"auth.acl.file={self.folder}/acl.toml",
+            "listeners.tcp.site.bind=127.0.0.1:0", "listeners.tcp.site.mountpoint=site/",
+            'auto_subscribe.topics=[{topic="v2/auto/${clientid}"}]',
+            'rewrite.rules=[{action="subscribe",source_topic="old/#",re="^old/(.+)$",'
+            'dest_topic="v2/new/$1"}]'))
+        emqx.mountpoints["mounted"] = "site/"
+        self.device("mounted", "site/cmd/mounted", "site/v2/auto/mounted", "site/cmd/other")
+        self.device("plain", "v2/new/prices", "v2/auto/plain", "v2/auto/other")
+        self.assertEqual({("subscription_refused", "mounted", "site/cmd/other"),
+                          ("subscription_refused", "plain", "v2/auto/other")},
+                         self.findings(code=1))
 
     def test_it_counts_all_findings_and_shows_the_first_ones(self):
         self.link_with_users("somebody")

@@ -3,6 +3,7 @@
 `TROUPE_TEST_SESSIONS` sets the size of the branch in `Size`, which prints its times.
 """
 
+import functools
 import json
 import os
 import pathlib
@@ -23,11 +24,12 @@ from tests.support.broker_pair import EMQX, OtherBroker
 from tests.support.client import Client, TlsClient
 from tests.support.cluster import Cluster
 from tests.support.device_pki import Ca
+from tests.support.emqx_stand_ins import EmqxApi, PriorityQueue
 from tests.support.packets import (CONNECT, DISCONNECT, PUBACK, PUBCOMP, PUBLISH, PUBREC, PUBREL,
                                    SUBACK, UNSUBACK, UNSUBSCRIBE, Will, acknowledgement,
                                    connect_packet, publish_packet, read_packet, read_publish,
                                    string, subscribe_packet)
-from tests.support.targets.threaded_server import web_server
+from tests.support.targets.threaded_server import ThreadedServer, web_server
 from tests.support.tenants import IDENTIFIER_NOT_VALID, USERS, disconnect_reason, listeners_of
 from tests.support.tiers import long_tier
 from tests.support.waiting import PATIENCE, eventually
@@ -106,8 +108,11 @@ class MoveCase(unittest.TestCase):
     def setUp(self):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
 
-    def start(self, *settings, is_troupe=False, wired=False, **more):
+    def start(self, *settings, is_troupe=False, wired=False, like_emqx=False, **more):
         self.other = self.enterContext(OtherBroker(is_troupe=is_troupe))
+        if like_emqx:
+            self.emqx = EmqxApi(self.other)
+            more["api"] = f"http://127.0.0.1:{self.enterContext(web_server(self.emqx.answer)).port}"
         more["username"] = "troupe"
         if wired:
             self.wire = Tripwire(self.other.link_port)
@@ -166,10 +171,25 @@ class MoveCase(unittest.TestCase):
                     sender.send_data(acknowledgement(PUBREL, 1))
                     sender.expect(PUBCOMP)
 
+    def wait_for_link(self):
+        self.move("take", self.list_of("nobody", file="nobody.csv"), "--ignore-unknown")
+
+    def mounted(self, name, mountpoint="north/", **more):
+        """Leaves a session that has subscribed to `cmd/NAME` behind a mountpoint."""
+        self.emqx.mountpoints[name] = mountpoint
+        self.sleeper(self.other.port, name, f"{mountpoint}cmd/{name}", **more)
+
+    @functools.cached_property
+    def admin(self):
+        return self.enterContext(Api(self.broker, administrator(self.broker)))
+
+    def add_user(self, name, tenant):
+        self.admin.post(USERS, {"user_id": name, "password": "p", "namespace": tenant}, 201)
+
     def send_across(self, port, topic, payloads, **more):
         """Returns when both brokers have the messages."""
         self.send(port, topic, payloads, **more)
-        self.move("take", self.list_of("nobody", file="nobody.csv"))
+        self.wait_for_link()
 
     def read_all(self, port, device, topic):
         """The payloads that wait for a device, up to a marker."""
@@ -192,6 +212,10 @@ class MoveCase(unittest.TestCase):
 
     def is_here(self, name):
         return self.broker.ctl("clients", "show", name).returncode == 0
+
+    def filters_here(self):
+        with Api(self.broker) as api:
+            return sorted((x["clientid"], x["topic"]) for x in api.get("/subscriptions")["data"])
 
     def letters(self):
         return [x["payload"] for x in self.broker.ask("dead-letters", "show", "sessions")]
@@ -219,7 +243,7 @@ class MoveCase(unittest.TestCase):
         finally:
             stops.set()
             thread.join()
-        self.move("take", self.list_of("nobody", file="nobody.csv"))
+        self.wait_for_link()
         return sent
 
 
@@ -237,10 +261,10 @@ class Sessions(MoveCase):
         self.send_across(self.broker.port, "cmd/a", numbers(0, 50))
         self.send(self.other.port, "cmd/a", [*numbers(50, 100), b"same", b"same"])
         self.send(self.other.port, "cmd/b", numbers(0, 3))
-        listed = self.list_of("a", "b", "unknown")
+        listed = self.list_of("a", "b")
         report = self.move("take", listed)
-        self.assertEqual([report[x] for x in ("moved", "no_session", "messages")], [2, 1, 106])
-        self.assertIn("outlet: 3 of 3 clients", self.errors)
+        self.assertEqual([report[x] for x in ("moved", "no_session", "messages")], [2, 0, 106])
+        self.assertIn("outlet: 2 of 2 clients", self.errors)
         eventually(lambda: not self.is_there("a"))
         self.assertTrue(self.is_there("stays"))
         self.assertEqual(self.move("take", listed)["already"], 2)
@@ -574,6 +598,108 @@ class EmqxNodes(MoveCase):
         self.expect_queues_here()
 
 
+class EmqxSessions(MoveCase):
+    """The other broker has EMQX's mountpoints, priorities and lists."""
+
+    def test_a_branch_whose_mountpoint_has_become_a_tenant_moves_whole(self):
+        self.start(*listeners_of("north"), like_emqx=True)
+        self.broker.ask("tenant", "create", "north")
+        self.mounted("a", user="ann")
+        listed = self.list_of("a")
+        self.send(self.other.port, "north/cmd/a", [b"unlock"])
+        for action in ("take", "back", "take"):
+            self.move(action, listed, code=3)
+            self.assertIn('belongs to the tenant "north"', self.errors)
+            self.assertEqual(self.move(action, listed, "--namespace", "north")["messages"], 1)
+        self.assertEqual(self.wake(self.broker.port_of("tcp:north"), "a", user="ann"), [b"unlock"])
+        self.assertEqual(self.filters_here(), [("a", "north/cmd/a")])
+
+    def test_a_branch_without_that_mountpoint_moves_only_without_a_tenant(self):
+        self.start(like_emqx=True)
+        self.broker.ask("tenant", "create", "north")
+        topics = {"flat": "cmd/flat", "firmware": "north/cmd/firmware"}
+        for name, topic in topics.items():
+            self.add_user(name, "north")
+            device = self.device(self.other.port, name, topic, user=name)
+            self.send(self.other.port, topic, [b"unlock"])
+            for words in ([], ["--namespace", "north"]):
+                self.move("take", self.list_of(name), *words, code=3)
+                self.assertIn("moves without a tenant", self.errors)
+            self.assertFalse(self.is_here(name))
+            device.expect(PUBLISH)
+            device.ping()
+        self.assertEqual(self.move("check", code=1)["counts"]["topics_change"], 2)
+        for name in topics:
+            self.admin.delete(f"{USERS}/{name}")
+            self.add_user(name, "@head-office")
+        self.move("check")
+        self.move("take", self.list_of(*topics))
+        for name, topic in topics.items():
+            device = self.device(self.broker.port, name, user=name, password="p")
+            self.assertEqual(device.take(1), [(topic, b"unlock")])
+
+    def test_a_listener_that_would_repeat_the_prefix_of_the_tenant_refuses_the_list(self):
+        self.start("listeners.tcp.old.bind=127.0.0.1:0", "listeners.tcp.old.mountpoint=north/",
+                   like_emqx=True)
+        self.broker.ask("tenant", "create", "north")
+        self.add_user("ann", "north")
+        self.mounted("a", user="ann")
+        self.move("take", self.list_of("a"), "--namespace", "north", code=3)
+        self.assertIn("the listener tcp:old would add its mountpoint", self.errors)
+        self.assertEqual(self.move("check", code=1)["counts"], {"topics_change": 1})
+
+    def test_a_queue_moves_whole_although_the_marker_overtakes_it(self):
+        self.other = self.enterContext(OtherBroker())
+        self.sleeper(self.other.port, "atm-1", "local/a")
+        queue = PriorityQueue(self.other.link_port, "atm-1",
+                              [("local/a", x) for x in numbers(0, 500)])
+        proxy = self.enterContext(ThreadedServer(queue.converse))
+        self.broker = self.enterContext(Broker(*self.other.link_settings(
+            username="troupe", server=f"127.0.0.1:{proxy.port}")))
+        self.assertEqual(self.move("take", self.list_of("atm-1"))["messages"], 500)
+        self.assertEqual(self.wake(self.broker.port, "atm-1", "local/a"), numbers(0, 500))
+
+    def test_shared_subscriptions_keep_their_groups_and_their_empty_levels(self):
+        self.start(like_emqx=True)
+        filters = [("a", "$share/desk//outlet/7"), ("b", "$share/desk//outlet/7"),
+                   ("inner", "$share/g/x//y"), ("plain", "/outlet/7"), ("tail", "$share/g/x/y/")]
+        for name, topic_filter in filters:
+            self.sleeper(self.other.port, name, topic_filter)
+        listed = self.list_of(*dict(filters))
+        self.move("take", listed, code=3)
+        self.assertIn("name the groups with --groups", self.errors)
+        self.assertEqual(self.filters_here(), [])
+        self.assertEqual(self.move("check", code=1)["counts"]["subscription_ambiguous"], 3)
+        self.move("check", "--groups", "desk")
+        self.move("take", listed, "--groups", "none,desk")
+        self.assertEqual(self.filters_here(), filters)
+
+    def test_a_leading_slash_needs_no_names_of_groups_if_the_list_shows_them_all(self):
+        self.start(like_emqx=True)
+        self.sleeper(self.other.port, "a", "$share/desk//outlet/7", "$share/desk/x", "/plain")
+        self.move("take", self.list_of("a"))
+        self.assertEqual([x for _, x in self.filters_here()],
+                         ["$share/desk//outlet/7", "$share/desk/x", "/plain"])
+
+    def test_a_shared_subscription_that_stays_ambiguous_refuses_the_list(self):
+        self.start(like_emqx=True)
+        self.sleeper(self.other.port, "odd", "$share/g/x///y")
+        self.sleeper(self.other.port, "twins", "$share/g/x/y", "$share/g/x/y/")
+        for name, why in (("odd", "is not the filter that the client"), ("twins", "lists two")):
+            self.move("take", self.list_of(name), code=3)
+            self.assertIn(why, self.errors)
+        self.assertEqual(self.filters_here(), [])
+
+    def test_a_release_that_is_too_old_is_refused_in_words(self):
+        self.start(like_emqx=True)
+        self.sleeper(self.other.port, "a")
+        self.emqx.version = "4.1.5"
+        for words in (["check"], ["take", self.list_of("a")], ["back", self.list_of("a")]):
+            self.assertRegex(self.broker.ctl("move", *words).stderr, r"EMQX '4\.1\.5'.* too old")
+        self.emqx.version = "4.2.14"
+        self.move("take", self.list_of("a"))
+
+
 class Crashes(MoveCase):
     """Each case interrupts the hand-over of a queue that is longer than three windows."""
 
@@ -716,7 +842,7 @@ class Lists(MoveCase):
         self.sleeper(self.other.port, "a")
         path = self.folder / "list.csv"
         for text, complaint in (("clientid,city\na,Bonn\n", 'line 1: the column "city" is unknown'),
-                                ("a\nb\n", 'line 1: the column "a" is unknown'),
+                                ("a\nb,c\n", 'line 2: "c" is in no column'),
                                 ("", "no column clientid"), ("clientid\n\n", "no clients"),
                                 ("branch\nnorth\n", "no column clientid"),
                                 ("clientid\na\nb,c\n", 'line 3: "c" is in no column'),
@@ -744,7 +870,7 @@ class Lists(MoveCase):
         def sides():
             with Api(self.broker) as api:
                 shown = api.get("/move")
-            self.assertEqual(shown, self.move("status"))
+            self.assertLessEqual(shown.items(), self.move("status").items())
             return {x["name"]: (x["here"], x["there"]) for x in shown["branches"]}
 
         self.move("status", fleet)
@@ -768,11 +894,11 @@ class Lists(MoveCase):
         self.assertTrue(self.is_here("c"))
 
     def test_a_list_with_a_client_of_another_tenant_is_refused(self):
-        self.start(*listeners_of("north"))
+        self.start(*listeners_of("north"), like_emqx=True)
         self.broker.ask("tenant", "create", "north")
         north = self.broker.port_of("tcp:north")
         self.sleeper(self.other.port, "own")
-        self.sleeper(self.other.port, "n1", "north/cmd/n1")
+        self.mounted("n1")
         self.sleeper(north, "n2")
         online = self.device(north, "n3", "cmd/n3")
         self.send(self.other.port, "north/cmd/n1", [b"unlock"])
@@ -780,7 +906,7 @@ class Lists(MoveCase):
             answer = self.broker.ctl("move", action, self.list_of("own", stranger))
             self.assertIn(f'"{stranger}" belongs to the tenant "north"', answer.stderr)
         answer = self.broker.ctl("move", "take", self.list_of("n1", "own"), "--namespace", "north")
-        self.assertIn('"own" belongs to no tenant', answer.stderr)
+        self.assertIn('"own" cannot move', answer.stderr)
         self.assertFalse(self.is_here("own") or self.is_here("n1"))
         online.ping()
 
@@ -805,8 +931,9 @@ class Lists(MoveCase):
 
     @long_tier
     def test_a_client_without_filters_brings_no_foreign_message_into_a_tenant(self):
-        self.start(*listeners_of("north"))
+        self.start(*listeners_of("north"), like_emqx=True)
         self.broker.ask("tenant", "create", "north")
+        self.emqx.mountpoints["a"] = "north/"
         device = self.device(self.other.port, "a", "cmd/a")
         self.send(self.other.port, "cmd/a", [b"secret"])
         device.expect(PUBLISH)
@@ -817,20 +944,93 @@ class Lists(MoveCase):
         self.assertIn("outside the topics of the tenant", self.errors)
         self.assertEqual(self.device(self.other.port, "a").take(1)[0][1], b"secret")
 
-    def test_a_client_whose_user_has_another_tenant_stays_and_unknown_ones_are_named(self):
-        self.start()
+    def test_a_client_whose_user_has_another_tenant_stays(self):
+        self.start(like_emqx=True)
         self.broker.ask("tenant", "create", "north")
-        with Api(self.broker, administrator(self.broker)) as api:
-            for name, tenant in (("own", "north"), ("office", "")):
-                api.post(USERS, {"user_id": name, "password": "p", "namespace": tenant}, 201)
-                self.sleeper(self.other.port, name, f"north/cmd/{name}", user=name)
-        report = self.move("take", self.list_of("own", "office", "typo"), "--namespace", "north",
-                           code=1)
-        self.assertEqual([x["clientid"] for x in report["errors"]], ["office"])
-        self.assertEqual((report["moved"], report["no_session_ids"]), (1, ["typo"]))
+        for name, tenant in (("own", "north"), ("office", "")):
+            self.add_user(name, tenant)
+            self.mounted(name, user=name)
+        listed = self.list_of("own", "office")
+        for words, figure in ((["--dry-run"], "to_move"), ([], "moved")):
+            report = self.move("take", listed, "--namespace", "north", *words, code=1)
+            self.assertEqual([x["clientid"] for x in report["errors"]], ["office"])
+            self.assertEqual(report[figure], 1)
         self.assertFalse(self.is_here("office"))
-        self.assertIn("spelling: typo.", self.broker.ctl(
-            "move", "take", self.list_of("typo")).stdout)
+
+    def figures(self):
+        return [[x[key] for key in ("devices", "here", "there", "no_session", "unknown")]
+                for x in self.move("status")["branches"]]
+
+    def test_unknown_clients_fail_the_command_and_those_without_a_session_do_not(self):
+        self.start()
+        self.sleeper(self.other.port, "atm-1")
+        self.device(self.other.port, "clean", "cmd/clean", clean=True, expiry=0)
+        listed = self.list_of("atm-1", "clean", "amt-2", "amt-3")
+        report = self.move("take", listed, code=1)
+        self.assertEqual([report[x] for x in ("moved", "no_session", "unknown_ids")],
+                         [1, 1, ["amt-2", "amt-3"]])
+        self.assertEqual(self.figures(), [[4, 1, 0, 1, 2]])
+        self.assertIn("spelling: amt-2, amt-3.", self.broker.ctl("move", "take", listed).stdout)
+        self.assertEqual(self.move("take", listed, "--ignore-unknown")["unknown"], 2)
+        self.move("status", listed)
+        self.assertEqual(self.figures(), [[4, 1, 0, 1, 2]])
+        self.assertEqual(self.move("back", listed, code=1)["moved"], 1)
+        self.assertEqual(self.figures(), [[4, 0, 1, 1, 2]])
+        self.add_user("offline", "")
+        self.move("take", self.list_of("atm-1", "clean", "offline"))
+        self.assertEqual(self.figures(), [[3, 1, 0, 2, 0]])
+
+    def test_a_list_may_be_one_client_id_in_each_line(self):
+        self.start()
+        for name in ("007", "b"):
+            self.sleeper(self.other.port, name)
+        (self.folder / "north.txt").write_bytes(b"\xef\xbb\xbf007\r\n\r\n b")
+        self.assertEqual(self.move("take", self.folder / "north.txt")["moved"], 2)
+        self.assertEqual(self.move("status")["branches"][0]["name"], "north")
+
+    def test_a_dry_run_counts_and_changes_nothing(self):
+        self.start()
+        devices = [self.device(self.other.port, x, f"cmd/{x}") for x in ("a", "b", "both")]
+        devices += [self.device(self.broker.port, x, f"cmd/{x}") for x in ("here", "both")]
+        listed = self.list_of("a", "b", "both", "here", "typo")
+        for action, figures in (("take", [2, 1, 1, 1]), ("back", [1, 2, 1, 1])):
+            report = self.move(action, listed, "--dry-run", code=1)
+            self.assertEqual([report[x] for x in ("to_move", "already", "failed", "unknown")],
+                             figures)
+            self.assertIn("both: it is connected to", self.errors)
+        self.assertIn("nothing has changed",
+                      self.broker.ctl("move", "take", self.list_of("a"), "--dry-run").stdout)
+        for device in devices:
+            device.ping()
+        self.assertFalse(self.is_here("a") or list(self.folder.glob("*.jsonl")))
+        self.assertEqual(self.figures(), [])
+
+    def test_a_take_uses_the_subscriptions_of_its_dry_run_unless_they_have_changed(self):
+        self.start(like_emqx=True)
+        for name in ("same", "new", "more"):
+            self.sleeper(self.other.port, name)
+        listed = self.list_of("same", "new", "more")
+        self.move("take", listed, "--dry-run")
+        self.sleeper(self.other.port, "new", "cmd/v2/new", clean=True)
+        self.emqx.logins["new"] = "2027-01-01 00:00:01"
+        self.sleeper(self.other.port, "more", "all/+")  # without a new time of its login
+        self.emqx.targets.clear()
+        saved = pathlib.Path(self.move("take", listed)["saved"]).read_text()
+        self.assertEqual({x for x in self.emqx.targets if x.startswith("/subscriptions")},
+                         {"/subscriptions/new", "/subscriptions/more"})
+        self.assertIn("cmd/v2/new", saved)
+        self.assertEqual(self.filters_here(), [("more", "all/+"), ("more", "cmd/more"),
+                                               ("new", "cmd/v2/new"), ("same", "cmd/same")])
+
+    def test_the_status_shows_what_waits_at_the_other_broker_and_a_dead_link(self):
+        self.start(is_troupe=True)
+        self.sleeper(self.other.port, "a")
+        self.send(self.other.port, "$delayed/600/cmd/a", [b"1", b"2"])
+        eventually(lambda: "The link works.\nStill at the other broker: 1 sessions, 2 delayed"
+                   in self.broker.ctl("move", "status").stdout)
+        self.other.kill()
+        self.assertRegex(self.broker.ctl("move", "status").stdout,
+                         r"The link is down: .*\nWhat waits at the other broker is not known")
 
     @long_tier
     def test_a_refused_login_of_the_link_fails_the_take_and_the_check(self):
@@ -949,7 +1149,7 @@ class Size(MoveCase):
                 for i, name in enumerate(some) for k in range(2)))
             for _ in range(2 * len(some)):
                 sender.expect(PUBACK)
-        self.move("take", self.list_of("nobody"))
+        self.wait_for_link()
         bystander = self.device(self.other.port, "bystander", "cmd/bystander")
         # Unlike EMQX, a second Troupe reads all its sessions to tell who has a filter.
         for action, moved in (("take", names), ("back", names if EMQX else names[:510])):
