@@ -86,6 +86,21 @@ bool applier::has_rows(const shard::entry_ptr& entry) {
   return false;
 }
 
+// A fleet that subscribes at once queues seconds of reads. Some stay ahead of
+// each entry, so that they advance under any load. The first one may be waiting
+// for its rows.
+void applier::add_committed(shard::log_index index,
+                            const shard::entry_ptr& entry) {
+  constexpr std::size_t reads_ahead = 64;
+  auto at = queue_.begin() + static_cast<std::ptrdiff_t>(committed_end_);
+  for (std::size_t reads = 0; at != queue_.end() && reads < reads_ahead; ++at)
+    reads += at->entry->commands.size();
+  committed_end_ = static_cast<std::size_t>(at - queue_.begin()) + 1;
+  queue_.insert(at, {index, entry});
+  queued_terms_ += entry->commands.empty() ? 1 : 0;
+  last_committed_ = index;
+}
+
 void applier::add_reads(std::vector<shard::command>&& reads) {
   auto entry = std::make_shared<shard::log_entry>();
   entry->at = replica_.time();
@@ -107,6 +122,7 @@ shard::entry_ptr applier::take_ready() {
       queued_terms_ -= entry->commands.empty() ? 1 : 0;
     }
     queue_.pop_front();
+    committed_end_ -= committed_end_ != 0 ? 1 : 0;
   } else if (proposer_.pending_is_logged()) {
     return nullptr;
   }

@@ -18,11 +18,8 @@ public:
       replica_(replica),
       proposer_(proposals) {}
 
-  void add_committed(shard::log_index index, const shard::entry_ptr& entry) {
-    queue_.push_back({index, entry});
-    queued_terms_ += entry->commands.empty() ? 1 : 0;
-    last_committed_ = index;
-  }
+  /// The entry passes most queued reads, which then see a later state.
+  void add_committed(shard::log_index index, const shard::entry_ptr& entry);
   /// The last entry that the log has reported; 0 before the first one.
   shard::log_index last_committed() const noexcept { return last_committed_; }
   /// In a cluster, queues reads behind the entries that are committed by now.
@@ -75,7 +72,7 @@ public:
   /// A snapshot contains the queued entries.
   void skip_committed() noexcept {
     queue_.clear();
-    queued_terms_ = 0;
+    queued_terms_ = committed_end_ = 0;
   }
   /// A snapshot has replaced the state for which rows were read.
   void forget_rows() noexcept {
@@ -97,7 +94,8 @@ private:
   shard_replica& replica_;
   proposer& proposer_;
   std::deque<queued_entry> queue_;
-  std::size_t queued_terms_ = 0; ///< entries without commands in `queue_`
+  std::size_t queued_terms_ = 0;  ///< entries without commands in `queue_`
+  std::size_t committed_end_ = 0; ///< From here on, `queue_` has only reads.
   shard::log_index last_committed_ = 0;
   shard::entry_ptr current_;
   std::size_t applied_commands_ = 0; ///< of `current_`

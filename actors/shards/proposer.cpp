@@ -82,6 +82,21 @@ bool overtakes_messages(const shard::command& x) {
          || changes_metadata(x);
 }
 
+/// Nobody waits for the checkpoints at the end, but other nodes' messages would
+/// wait for their rows. A part of them goes, which grows with their number.
+/// @returns how many of the commands are due.
+std::size_t count_due(const std::vector<shard::command>& commands) {
+  constexpr std::size_t part_min = 512;
+  const auto idle = static_cast<std::size_t>(
+    std::find_if_not(commands.rbegin(), commands.rend(),
+                     [](const shard::command& x) {
+                       return std::holds_alternative<shard::checkpoint_command>(
+                         x);
+                     })
+    - commands.rbegin());
+  return commands.size() - idle + std::min(idle, std::max(part_min, idle / 16));
+}
+
 bool is_client_publish(const shard::command& x) {
   const auto* publish = std::get_if<shard::publish_command>(&x);
   return publish != nullptr && publish->publisher;
@@ -323,9 +338,10 @@ bool proposer::holds_back(bool connack_waits) {
 /// What is behind them waits.
 std::vector<shard::command> proposer::take_gathered() {
   auto end = gathered_.begin();
+  const auto due =
+    access_.clustered() ? count_due(gathered_) : gathered_.size();
   const auto last =
-    end
-    + static_cast<std::ptrdiff_t>(std::min(gathered_.size(), most_commands));
+    end + static_cast<std::ptrdiff_t>(std::min(due, most_commands));
   const std::size_t shards = reactor_.dials().shards;
   const auto pages_max = shard::node_share(most_pages, shards);
   const auto bytes_max =
