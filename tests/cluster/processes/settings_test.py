@@ -73,11 +73,16 @@ class Settings(unittest.TestCase):
 
 class Files(unittest.TestCase):
     HOOK = '[[exhook.servers]]\nname = "cipher"\nurl = "http://127.0.0.1:%d"\nenable = false\n'
-    LOGIN = ('[[authentication]]\nmechanism = "jwt"\nalgorithm = "hmac-based"\nsecret = "%s"\n'
-             'name_claim = "any"\naudience = "any"\n')
+    LOGIN = ('[[authentication]]\nmechanism = "password_based"\nbackend = "http"\n'
+             'method = "post"\nurl = "http://127.0.0.1:1/"\nenable = false\n'
+             'headers = {authorization = "%s"}\n')
     RULE = '[rule_engine.rules.hot]\nsql = \'SELECT * FROM "%s"\'\n'
     VALIDATION = ('[schema_validation.validations.v]\ntopics = ["%s"]\nstrategy = "all_pass"\n'
                   'failure_action = "drop"\nchecks = [{type = "sql", sql = "SELECT 1 AS a"}]\n')
+    # The previous release has other defaults for these, which is worth a warning.
+    EQUAL = ("auth.explicit_head_office=false", "durable.dead_letter_max_bytes=1GB",
+             "mqtt.max_mqueue_bytes=16MB", "mqtt.max_mqueue_len=1000",
+             "mqtt.session_expiry_interval=2h", "retainer.max_payload_size=1MB")
     ACL = '[[rule]]\npermission = "allow"\ntopics = ["%s"]\n'
 
     def setUp(self) -> None:
@@ -127,7 +132,7 @@ class Files(unittest.TestCase):
     def test_a_node_of_the_previous_release_is_not_blamed(self) -> None:
         for node in self.cluster.nodes:
             self.write(node, more=self.HOOK % free_port() if node is self.a else "")
-            node.start(*previous_settings(NEW - 1),
+            node.start(*previous_settings(NEW - 1), *self.EQUAL,
                        program=PREVIOUS_PROGRAM if node is self.c else None)
         for node in self.cluster.nodes:
             node.wait_until_ready()
