@@ -51,8 +51,13 @@ class Plan:
     edges: int
     shards: int
 
+    def with_one_shard(self) -> "Plan":
+        """The other nodes become edge nodes, as in the measured fleet."""
+        return Plan(self.devices, REPLICAS, self.storing + self.edges - REPLICAS, 1)
 
-PLANS = (Plan(100_000, 3, 0, 1), Plan(2_000_000, 6, 0, 16), Plan(20_000_000, 9, 20, 64))
+
+# Each of these applies only if one shard does not serve its devices.
+PLANS = (Plan(100_000, 3, 0, 16), Plan(2_000_000, 6, 0, 16), Plan(20_000_000, 9, 20, 64))
 
 # The section, load and measure of each figure that the table needs.
 SOURCES: dict[str, tuple[str | None, str, str]] = {
@@ -72,7 +77,7 @@ SOURCES: dict[str, tuple[str | None, str, str]] = {
     "edge_connection_bytes": ("fleet", "Edge node", page.MEMORY),
     **{f"{step}_{key}": ("fleet", load, STEP_FIGURES[key])
        for step, load in zip(("lower", "higher"), page.FLEET_STEPS)
-       for key in ("deliveries_per_s", "storing_us", "edge_us")}}
+       for key in ("deliveries_per_s", "storing_us", "edge_us", "busiest_us")}}
 
 Costs = dict[str, float]  # by the keys of SOURCES
 
@@ -100,6 +105,17 @@ def busy_cores(role: str, rate: float, costs: Costs) -> float:
     if rate >= high_rate:
         return high * rate / high_rate
     return low + (high - low) * (rate - low_rate) / (high_rate - low_rate)
+
+
+def one_shard_rate(costs: Costs) -> float:
+    """The messages a second that make the leader's busiest thread as busy as is planned."""
+    return UTILIZATION * 1e6 / costs.get("higher_busiest_us", costs["lower_busiest_us"])
+
+
+def one_shard_devices(costs: Costs) -> float:
+    """A fleet beyond the measured one is not promised."""
+    per_device = 1 / MESSAGE_INTERVAL_S + 1 / COMMAND_INTERVAL_S
+    return min(FULL.sessions, one_shard_rate(costs) / per_device)
 
 
 def machine(cores: float, memory_bytes: float) -> str:
@@ -161,9 +177,14 @@ def column(plan: Plan, costs: Costs) -> dict[str, str]:
 
 
 def render_sizing(costs: Costs) -> str:
-    columns = [column(plan, costs) for plan in PLANS]
+    devices_max = one_shard_devices(costs)
+    columns = [column(plan.with_one_shard() if plan.devices <= devices_max else plan, costs)
+               for plan in PLANS]
+    one_shard = (f"- One shard serves {rounded(one_shard_rate(costs), 2)} messages a second, or "
+                 f"{rounded(devices_max, 2)} of these devices. Its leader's busiest thread\n"
+                 f"  is then {UTILIZATION:.0%} busy, at the cost of the fleet's higher rate.")
     table = [["Devices", *(f"{plan.devices:,}" for plan in PLANS)],
              *([title, *(x[title] for x in columns)] for title in columns[0])]
     head, *lines = ("| " + " | ".join(cells) + " |" for cells in table)
     return "\n".join([f"## {HEADING}", "", TEXT, "", head, "|---" * len(table[0]) + "|", *lines,
-                      "", METHOD])
+                      "", one_shard, METHOD])

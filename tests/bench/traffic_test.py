@@ -7,6 +7,7 @@ usage: traffic_test.py PATH/TO/bench/scripts PATH/TO/troupe-bench [unittest argu
 import json
 import math
 import pathlib
+import re
 import socket
 import subprocess
 import sys
@@ -18,6 +19,7 @@ from unittest import mock
 from scripts.free_ports import free_port
 from tests.bench.faulty_broker import FaultyBroker
 from tests.bench.mosquitto import Mosquitto
+from tests.support.paths import ROOT
 
 SCRIPTS, GENERATOR = pathlib.Path(sys.argv.pop(1)), pathlib.Path(sys.argv.pop(1))
 sys.path.insert(0, str(SCRIPTS))
@@ -186,6 +188,7 @@ class FiguresTest(unittest.TestCase):
 class SizingTest(unittest.TestCase):
     COSTS = {"lower_deliveries_per_s": 1000, "lower_storing_us": 700, "lower_edge_us": 140,
              "higher_deliveries_per_s": 10_000, "higher_storing_us": 140, "higher_edge_us": 71,
+             "lower_busiest_us": 100, "higher_busiest_us": 35,
              "storing_disk_mb": 1200, "return_us": 500, "returns_per_s": 2000,
              "tcp_bytes": 2000, "tls_bytes": 17_000, "filter_bytes": 40, "tls_us": 700,
              "storing_mb": 500, "storing_connection_bytes": 500, "edge_mb": 150,
@@ -206,6 +209,20 @@ class SizingTest(unittest.TestCase):
                      "without TLS | 50 | 1,000 | 10,000 |",
                      "argon2id: further seconds | 2,200 | 18,000 | 47,000 |"):
             self.assertIn(line, text)
+
+    def test_one_shard_is_planned_for_as_many_devices_as_its_leader_serves(self):
+        for busiest_us, shards, limit in ((35, "1 | 16", "20,000 messages a second, or 1,100,000"),
+                                          (14, "1 | 1", "50,000 messages a second, or 2,000,000")):
+            text = bench_sizing.render_sizing({**self.COSTS, "higher_busiest_us": busiest_us})
+            self.assertIn(f"| Shards | {shards} | 64 |", text)
+            self.assertIn(f"One shard serves {limit} of these devices.", text)
+
+    def test_the_page_for_planning_has_the_published_limits_of_one_shard(self):
+        docs = ROOT / "docs"
+        rate, devices = re.search(r"One shard serves (\S+) messages a second, or (\S+) of",
+                                  (docs / "reference/benchmarks.md").read_text()).groups()
+        for page in ("cluster.md", "cluster.zh-CN.md"):
+            self.assertRegex((docs / "operating" / page).read_text(), f" {devices} .* {rate} ")
 
 
 if __name__ == "__main__":
