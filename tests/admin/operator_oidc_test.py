@@ -24,11 +24,20 @@ ANN = {"sub": "17", "preferred_username": "ann", "groups": ["staff", "operators"
 
 
 class WithProvider(unittest.TestCase):
+    """Each test has its own provider, and therefore its own users."""
+
+    broker: Any
+    root: Api
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.broker = cls.enterClassContext(ConfiguredBroker("", http=True))
+        cls.root = cls.enterClassContext(log_in(cls.broker))
+
     def setUp(self) -> None:
         self.provider = self.enterContext(Provider())
-        self.broker = self.enterContext(ConfiguredBroker(self.provider.section(), http=True))
-        self.root = self.enterContext(log_in(self.broker))
         self.anybody = self.enterContext(Api(self.broker))
+        self.configure()
 
     def configure(self, **changed: object) -> None:
         self.broker.reload(self.provider.section(**changed))
@@ -48,12 +57,13 @@ class WithProvider(unittest.TestCase):
 
 class Roles(WithProvider):
     def test_the_first_matching_value_gives_the_role_and_nobody_has_one_by_default(self) -> None:
+        users = self.root.get("/users")
         self.assertIn('no claim "groups"', self.login(403, groups=None)["message"])
         for groups in ([], ["Operators"], ["operators-2", "*"], [["operators"]], {"operators": 1}):
             self.assertIn('no value of your claim "groups"',
                           self.login(403, groups=groups)["message"])
         self.assertIn('tenant "north"', self.login(403, groups=["north"])["message"])
-        self.assertEqual(["root"], [x["username"] for x in self.root.get("/users")])
+        self.assertEqual(users, self.root.get("/users"))
         self.root.post("/mt/ns/north", status=204)
         self.assertEqual(["administrator", "viewer", "auditor", "ns:north::administrator"],
                          [self.login(groups=x)["role"]
@@ -90,6 +100,15 @@ class Roles(WithProvider):
 
 
 class Persons(WithProvider):
+    @classmethod
+    def setUpClass(cls) -> None:
+        """These tests count users and set rules, so they share no broker."""
+
+    def setUp(self) -> None:
+        self.broker = self.enterContext(ConfiguredBroker("", http=True))
+        self.root = self.enterContext(log_in(self.broker))
+        super().setUp()
+
     def test_a_name_takes_over_no_other_user(self) -> None:
         first = self.login(preferred_username="root", groups=["staff"])
         name = first["username"]
@@ -111,19 +130,6 @@ class Persons(WithProvider):
             login(self.broker, name, 401, password=password)
         self.root.delete(f"/users/{name}")
         viewer.get("/whoami", 401)
-
-    def test_another_issuer_has_other_persons_and_ends_the_logins(self) -> None:
-        ann = self.session()
-        name = ann.get("/whoami")["name"]
-        other = self.enterContext(Provider())
-        self.broker.reload(other.section())
-        ann.get("/whoami", 401)
-        self.assertNotEqual(name, other.log_in(self.broker, 200, **ANN)["username"])
-        self.assertEqual(["oidc"], self.anybody.get("/sso/running"))
-        self.configure(enable=False)
-        ann.get("/whoami", 401)
-        self.assertEqual([], self.anybody.get("/sso/running"))
-        self.anybody.post("/sso/login/oidc", {}, 404)
 
     def create_job(self, by: Api) -> dict[str, str]:
         """@returns the body that approves it"""
@@ -170,8 +176,8 @@ class Persons(WithProvider):
         self.login(503, aud="another client")
         audit = self.root.get("/audit?limit=100")["data"]
         entries = [(x["who"], x["path"], x["status"]) for x in audit]
-        for expected in ((rf'user {name} ("ann \"A\"\n")', "/sso/oidc/finish", 200),
-                         (rf'user {name} ("ann \"A\"\n")', "/banned", 200),
+        for expected in ((rf'user {name} ("ann \"A\"\u000a")', "/sso/oidc/finish", 200),
+                         (rf'user {name} ("ann \"A\"\u000a")', "/banned", 200),
                          (f"user {name} (ann)", "/sso/oidc/finish", 403),
                          ("somebody", "/sso/oidc/finish", 503)):
             self.assertIn(expected, entries)
@@ -192,6 +198,19 @@ class Flow(WithProvider):
         self.assertIn("used already", self.anybody.post("/sso/oidc/finish", own, 403)["message"])
         # PKCE ties a code to its login.
         self.anybody.post("/sso/oidc/finish", {**own, "code": other["code"]}, 403)
+
+    def test_another_issuer_has_other_persons_and_ends_the_logins(self) -> None:
+        ann = self.session()
+        name = ann.get("/whoami")["name"]
+        other = self.enterContext(Provider())
+        self.broker.reload(other.section())
+        ann.get("/whoami", 401)
+        self.assertNotEqual(name, other.log_in(self.broker, 200, **ANN)["username"])
+        self.assertEqual(["oidc"], self.anybody.get("/sso/running"))
+        self.configure(enable=False)
+        ann.get("/whoami", 401)
+        self.assertEqual([], self.anybody.get("/sso/running"))
+        self.anybody.post("/sso/login/oidc", {}, 404)
 
     def test_a_broker_that_knows_nothing_of_a_login_finishes_it(self) -> None:
         other = self.enterContext(ConfiguredBroker(self.provider.section(), http=True))
@@ -231,7 +250,8 @@ class Flow(WithProvider):
     def test_the_issuer_of_the_discovery_document_has_to_equal_the_setting(self) -> None:
         self.configure(issuer=self.provider.issuer + "/")
         self.anybody.post("/sso/login/oidc", {}, 503)
-        wait_until(lambda: f"which is {self.provider.issuer}\"" in self.broker.log())
+        own = f'which is "127.0.0.1:{self.provider.server.port}/bank" over "http"'
+        wait_until(lambda: any(own in x["text"] for x in self.broker.log_objects()))
         self.provider.metadata["issuer"] += "/"
         self.login()
 

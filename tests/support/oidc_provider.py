@@ -125,8 +125,10 @@ class Provider:
         if (challenge, form["redirect_uri"]) != (asked.get("code_challenge"),
                                                  asked.get("redirect_uri")):
             return 400, {"error": "invalid_grant"}
+        key = self.signer["key"] and jwt.Key.load(self.signer["key"], self.signer["algorithm"])
         tokens = {"access_token": secrets.token_hex(),
-                  "id_token": jwt.api_jws.encode(json.dumps(claims).encode(), **self.signer)}
+                  "id_token": jwt.api_jws.encode(json.dumps(claims).encode(),
+                                                 **{**self.signer, "key": key})}
         self.subjects[tokens["access_token"]] = claims.get("sub")
         self.issued += tokens.values()
         return 200, tokens

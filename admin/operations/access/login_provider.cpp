@@ -103,10 +103,12 @@ public:
     const auto address = issuer.substr(0, issuer.find_last_not_of('/') + 1)
                          + "/.well-known/openid-configuration";
     metadata_ = successful_object(
-      send(drivers::parse_url(address, "issuer"), {.method = "GET"}), address);
+      send(drivers::parse_url(address, "issuer"), {.method = "GET"}),
+      issuer_for_log(address));
     if (const auto own = server::text_in(metadata_, "issuer"); own != issuer)
       throw drivers::misconfigured(
-        "the setting issuer has to equal the provider's own, which is " + own);
+        "the setting issuer has to equal the provider's own, which is "
+        + issuer_for_log(own));
   }
 
   const json::object& metadata() const noexcept { return metadata_; }

@@ -41,10 +41,9 @@ const json::value* find_claim(const json::object& claims,
 /// @returns what is wrong, or an empty text.
 std::string fault_in_claims(const json::object& claims,
                             const id_token_demands& demands) {
-  using net::drivers::cited;
   if (const auto issuer = server::text_in(claims, "iss");
       issuer != demands.issuer)
-    return "its issuer is " + cited(issuer);
+    return "its issuer is " + issuer_for_log(issuer);
   const auto audience =
     claim_texts(claims, "aud").value_or(std::vector<std::string>{});
   if (!std::ranges::contains(audience, demands.client_id))
@@ -74,6 +73,13 @@ oidc_binding::oidc_binding(std::string_view ticket)
     code_verifier(derived_from(ticket, "verifier")),
     code_challenge(
       backends::to_base64url(base::view(base::sha256(code_verifier)))) {}
+
+std::string issuer_for_log(std::string_view issuer) {
+  const auto end = issuer.find("://");
+  return end == issuer.npos ? ops::in_quotes(issuer)
+                            : ops::in_quotes(issuer.substr(end + 3)) + " over "
+                                + ops::in_quotes(issuer.substr(0, end));
+}
 
 base::result<json::object> verified_claims(std::string_view id_token,
                                            const backends::jwt_key_set& keys,

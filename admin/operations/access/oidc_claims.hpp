@@ -25,6 +25,10 @@ struct oidc_binding {
   std::string code_challenge;
 };
 
+/// An issuer is public, but the log would mask its path, as that of any URL.
+/// This names the scheme and the rest separately.
+std::string issuer_for_log(std::string_view issuer);
+
 struct id_token_demands {
   std::string_view issuer;
   std::string_view client_id;
