@@ -6,6 +6,7 @@ import unittest
 
 from tests.cli.import_case import InFolder
 from tests.support.client import Client, TlsClient
+from tests.support.packets import CONNACK, CONNECT, string
 from tests.support.tls_files import TlsFiles, openssl
 
 SUBJECT = "/C=CN/O=银行, a=b/CN=atm~1/emailAddress=a@b.c"
@@ -65,8 +66,11 @@ class Listeners(InFolder):
         said = self.mosquitto("acl_file acl\nlistener 1883 127.0.0.1\n"
                               "listener 8083 127.0.0.1\nprotocol websockets\n")
         self.assertIn("no statistics below $SYS/broker/", said)
-        with self.serving() as broker, Client(broker.port, 3) as device:
-            device.connect("x" * 40, will="denied")
+        with self.serving() as broker, Client(broker.port, 4) as device:
+            # MQTT 3.1, with a clean session and a Will
+            device.send(CONNECT << 4, string("MQIsdp") + b"\3\6\0\0" + string("x" * 40)
+                        + string("denied") + string(""))
+            self.assertEqual(0, device.expect(CONNACK)[1])
             self.assertEqual(0, device.publish_acked("t" + "/a" * 150))
             port = broker.port_of("ws:default")
             self.assertEqual([101, 101], [upgrade(port, "/"), upgrade(port, "/ws", "")])

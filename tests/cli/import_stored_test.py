@@ -9,7 +9,7 @@ import unittest
 
 from tests.auth.backends.service import Service, login, response
 from tests.cli.import_case import InFolder, emqx4_export
-from tests.support.api import Api, administrator
+from tests.support.api import Api, administrator, log_in
 from tests.support.broker import Broker, troupe
 from tests.support.client import Client, TlsClient
 from tests.support.cluster import Cluster
@@ -37,7 +37,8 @@ class Imported(InFolder):
 
     def import_emqx5(self, text: str) -> str:
         others = "".join(f"listeners.{x}.default.enable = false\n" for x in ("ssl", "ws", "wss"))
-        return self.bring("emqx", self.write("etc/emqx.conf", others + text), more=("--replace",))
+        conf = self.write("etc/emqx.conf", "authorization.no_match = allow\n" + others + text)
+        return self.bring("emqx", conf, more=("--replace",))
 
     def import_emqx4(self, text: str, **tables: object) -> str:
         return self.bring("emqx", self.write("etc/emqx.conf", OPEN + text),
@@ -118,12 +119,13 @@ class Keys(Imported):
                                          "expired": "undefined"} for x in names])
         bring("erp", "leaked", "paused")
         self.assertFalse([x for x in self.made.iterdir() if "s3cret" in x.read_text()])
-        with self.start() as broker, Api(broker, "erp:s3cret") as api:
+        with self.start() as broker, log_in(broker) as api:
+            self.assertEqual(200, self.status(broker, "leaked:s3cret"))
             api.delete("/api_key/leaked")
             api.put("/api_key/paused", {"enable": False})
             wait_until(lambda: self.status(broker, "leaked:s3cret") == 401)
         bring("erp", "leaked", "paused", "later")
-        with self.start() as broker, Api(broker, "erp:s3cret") as api:
+        with self.start() as broker, log_in(broker, "second") as api:
             self.assertEqual([401, 401, 200], [self.status(broker, x + ":s3cret")
                                                for x in ("leaked", "paused", "later")])
             self.assertNotEqual(0, broker.ctl("api-key", "delete", "leaked").returncode)
@@ -211,7 +213,7 @@ class Uploads(Imported):
                 self.check(broker, hashed)
 
     def test_hashes_of_an_unknown_algorithm_are_refused(self) -> None:
-        with Broker('auth.users.hashed_with=""', http=True) as broker:
+        with Broker("auth.users.hashed_with=", http=True) as broker:
             self.upload(broker, "ab" * 32, 400)
         file = self.write("troupe.toml", 'auth.users.hashed_with = "sha3"\n')
         self.assertIn("auth.users.hashed_with: ", troupe("config", "check", "-c", file).stderr)

@@ -130,12 +130,12 @@ class Mosquitto(InFolder):
         said = self.bring("mosquitto", self.copy_of_etc())
         got = self.settings()
         self.assertFalse(got["allow_anonymous"])
-        self.assertEqual({"max_inflight": 65535, "max_mqueue_len": 5000,
+        self.assertEqual({"max_inflight": 65535, "max_mqueue_len": 5000, "max_topic_levels": 201,
                           "max_packet_size": "8MB", "copy_per_subscription": "mqtt5",
                           "session_expiry_interval": "14d", "max_session_expiry_interval": "14d"},
                          got["mqtt"])
         tcp, ssl = (got["listeners"][x]["default"] for x in ("tcp", "ssl"))
-        self.assertEqual({"bind": "127.0.0.1:1883"}, tcp)
+        self.assertEqual({"bind": "127.0.0.1:1883", "lenient": True}, tcp)
         self.assertEqual("0.0.0.0:8883", ssl["bind"])
         self.assertEqual("cn", ssl["ssl_options"]["peer_cert_as_username"])
         self.assertTrue(ssl["ssl_options"]["fail_if_no_peer_cert"])
