@@ -161,7 +161,7 @@ std::string check_object(const json::object& x, const api_field& as,
     const place its_place{&at, {one.key().data(), one.key().size()}};
     const auto its =
       std::find_if(as.fields.begin(), as.fields.end(), [&](const api_field& y) {
-        return y.name == its_place.name;
+        return y.name == its_place.name || y.name == "*";
       });
     if (its == as.fields.end()) {
       std::string known;

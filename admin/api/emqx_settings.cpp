@@ -8,6 +8,8 @@
 
 #include <boost/json.hpp>
 
+#include <cstddef>
+#include <format>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -20,6 +22,8 @@ namespace json = boost::json;
 namespace {
 
 std::string emqx_text_of(const json::value& value) {
+  if (value.is_double()) // JSON would have 7.5E-1.
+    return std::format("{}", value.get_double());
   if (!value.is_array())
     return value.is_string() ? std::string{value.get_string()}
                              : json::serialize(value);

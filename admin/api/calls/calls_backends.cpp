@@ -116,6 +116,7 @@ constexpr api_field settings_fields[] = {
           "its own is denied all else; it is read-only"),
   text("deny_action", "The setting auth.acl.deny_action"),
   any("cache", "The cache settings of [auth.acl]"),
+  driver_schema::further_settings,
 };
 constexpr api_field settings_body = object(settings_fields);
 
@@ -169,7 +170,7 @@ constexpr api_outcome settings_shown[] = {
   {200, "The settings that are in force", settings_body}};
 constexpr api_outcome settings_changed[] = {
   {200, "The settings that are in force", settings_body},
-  {400, "A read-only setting has another value"},
+  {400, "A value is invalid or cannot be honoured. Nothing was changed"},
   conflicting};
 
 constexpr api_call lenient_route(api_method method, std::string_view path,

@@ -3,6 +3,7 @@
 #include "admin/api/all_nodes.hpp"
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
+#include "admin/api/driver_fields.hpp"
 #include "admin/api/emqx_settings.hpp"
 #include "admin/api/setting_changes.hpp"
 #include "admin/operations/audit/audit_log.hpp"
@@ -125,6 +126,7 @@ constexpr api_field backend_fields[] = {
   text("storage_type", "Always disc, as in EMQX"),
   integer("max_retained_messages",
           "The most retained messages; 0 means no limit"),
+  driver_schema::further_settings,
 };
 constexpr api_field retainer_fields[] = {
   boolean("enable", "Whether messages are retained").must(),
@@ -143,6 +145,7 @@ constexpr api_field new_retainer_fields[] = {
     "msg_expiry_interval",
     "How long a message without an expiry stays retained; 0s means for ever"),
   object("backend", "The storage of retained messages", backend_fields),
+  driver_schema::further_settings,
 };
 constexpr api_field new_retainer = object(new_retainer_fields);
 constexpr api_field state_fields[] = {
