@@ -15,6 +15,7 @@ import subprocess
 import unittest
 
 from tests.cli.import_case import EXIT_CONFIGURATION, InFolder, Probe
+from tests.support.tiers import long_tier
 from tests.support.waiting import eventually
 
 PLUGIN = next(iter(glob.glob("/usr/lib/*/mosquitto_dynamic_security.so")), "")
@@ -117,6 +118,7 @@ class BesideMosquitto(Case):
                 topics.add(packet[2][2:2 + packet[2][1]].decode())
             return topics
 
+    @long_tier
     def test_random_roles_publish_alike_and_never_read_more(self):
         seed = int(os.environ.get("TROUPE_TEST_SEED", 1))
         dice = random.Random(seed)

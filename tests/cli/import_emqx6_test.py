@@ -19,7 +19,7 @@ MOUNT = 'listeners.tcp.default {bind = "127.0.0.1:1883", mountpoint = "${client_
 
 
 def user(*key, password=b"secret"):
-    return key, hashlib.sha256(password).hexdigest().encode(), b"", "false"
+    return key, hashlib.sha256(b"S" + password).hexdigest().encode(), b"S", "false"
 
 
 def users(*names):
