@@ -138,7 +138,8 @@ class SingleSignOn(unittest.TestCase):
         self.browser.send("Fetch.enable", patterns=[{"urlPattern": "*/sso/oidc/finish"}])
         self.browser.run("window.isOldPage = true")
         self.press_button()
-        self.browser.wait_for("!window.isOldPage && !!document.querySelector('header .brand')")
+        self.browser.wait_for("!window.isOldPage && !!document.querySelector('header .brand')"
+                              " && !document.querySelector('noscript')")  # All files are loaded.
         self.b.kill()
         self.browser.send("Fetch.disable")
         self.browser.wait_for_text(self.texts["error.unreachable"])

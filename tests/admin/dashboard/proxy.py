@@ -32,7 +32,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
             while part := answer.read1(65_536):
                 self.wfile.write(part)
         except OSError:
-            pass  # the browser has gone
+            self.close_connection = True  # The browser or the broker has gone.
         finally:
             behind.close()
 
