@@ -181,6 +181,7 @@ class Persons(WithProvider):
                          (f"user {name} (ann)", "/sso/oidc/finish", 403),
                          ("somebody", "/sso/oidc/finish", 503)):
             self.assertIn(expected, entries)
+        self.assertEqual([403], [x["status"] for x in self.root.get("/audit?who=(ann)")["data"]])
         self.assertEqual([("accepted", "1"), ("refused", "1"), ("failed", "1")], re.findall(
             r'troupe_dashboard_logins_total\{kind="oidc",result="(\w+)"\} (\d+)',
             self.broker.get("/metrics")))

@@ -65,7 +65,7 @@ if(TROUPE_RAFT)
   pages_test(bank_story_full chaos bank_story FirstDay NEEDS cluster)
 endif()
 if(TROUPE_RAFT AND TROUPE_CURL)
-  troupe_scripts(admin_dashboard TIER long LABELS dashboard TIMEOUT 1200 NEEDS cluster keycloak
+  troupe_scripts(admin_dashboard TIER long LABELS dashboard TIMEOUT 1800 NEEDS cluster keycloak
     SCRIPTS keycloak)
 endif()
 also_with_long_cases(admin_dashboard_data admin_dashboard_served)

@@ -48,6 +48,8 @@ def create_database(program: pathlib.Path, home: pathlib.Path) -> None:
 
 
 class Keycloak(JavaDaemon):
+    start_patience = 600.0  # It needs half a minute of CPU time, which other tests may compete for.
+
     def __init__(self, folder: pathlib.Path) -> None:
         JAVA.libraries  # fetches the archive
         program = refresh(JAVA.output / "program", [JAVA.pom], install)

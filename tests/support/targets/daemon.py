@@ -66,6 +66,8 @@ def listens(port: int) -> bool:
 class Daemon(Process):
     """Serves while it is entered. All in its folder becomes its own."""
 
+    start_patience = START_PATIENCE
+
     def __init__(self, command: Sequence[object], folder: pathlib.Path,
                  ready: Callable[[], object], env: dict[str, str] | None = None,
                  ended_by: signal.Signals = signal.SIGKILL) -> None:
@@ -100,7 +102,7 @@ class Daemon(Process):
         self.wait_until_ready()
 
     def wait_until_ready(self) -> None:
-        until = time.monotonic() + START_PATIENCE
+        until = time.monotonic() + self.start_patience
         while not self.is_ready():
             self.check()
             assert time.monotonic() < until, f"{self.name} does not start:\n{self.last_words()}"
