@@ -109,8 +109,11 @@ arrivals::listener_of(const auth::client_facts& who,
   const auto best = std::ranges::max_element(listeners_, {}, [&](auto& one) {
     const auto& options = one.options();
     const auto own = auth::filled(options.mountpoint, who.view(), {});
+    const bool has_tenant =
+      options.tenant == tenant
+      || (tenant.empty() && options.tenant == auth::head_office);
     return std::tuple{own && prefix + *own == who.mountpoint,
-                      options.zone == who.zone, options.tenant == tenant,
+                      options.zone == who.zone, has_tenant,
                       options.authorization};
   });
   return best == listeners_.end() ? nullptr : &*best;

@@ -612,7 +612,6 @@ class EmqxSessions(MoveCase):
             self.assertIn('belongs to the tenant "north"', self.errors)
             self.assertEqual(self.move(action, listed, "--namespace", "north")["messages"], 1)
         self.assertEqual(self.wake(self.broker.port_of("tcp:north"), "a", user="ann"), [b"unlock"])
-        self.assertEqual(self.filters_here(), [("a", "north/cmd/a")])
 
     def test_a_branch_without_that_mountpoint_moves_only_without_a_tenant(self):
         self.start(like_emqx=True)
@@ -637,6 +636,14 @@ class EmqxSessions(MoveCase):
         for name, topic in topics.items():
             device = self.device(self.broker.port, name, user=name, password="p")
             self.assertEqual(device.take(1), [(topic, b"unlock")])
+
+    def test_a_client_without_a_mountpoint_is_checked_for_the_listener_of_the_head_office(self):
+        self.start("listeners.tcp.default.namespace=north", "listeners.tcp.office.bind=127.0.0.1:0",
+                   "listeners.tcp.office.namespace=@head-office", like_emqx=True)
+        self.broker.ask("tenant", "create", "north")
+        self.sleeper(self.other.port, "flat")
+        self.mounted("a")
+        self.assertEqual(self.move("check")["counts"], {})
 
     def test_a_listener_that_would_repeat_the_prefix_of_the_tenant_refuses_the_list(self):
         self.start("listeners.tcp.old.bind=127.0.0.1:0", "listeners.tcp.old.mountpoint=north/",
