@@ -37,6 +37,10 @@ class EmqxApi:
     def change(self, target: str, row: dict[str, Any]) -> None:
         if target == "/nodes":
             row["version"] = self.version
+        elif target == "/stats":
+            with self.other.api() as api:
+                row["stats"]["subscriptions.shared.count"] = sum(
+                    x["topic"].startswith("$share/") for x in api.data("/subscriptions"))
         elif target.startswith("/clients") and "clientid" in row:
             own = row["username"] != "troupe" and self.mountpoints.get(row["clientid"])
             row["mountpoint"] = own or "undefined"
