@@ -198,14 +198,13 @@ class OneNode(Case):
         self.broker.ask("config", "reset", "all")
         eventually(lambda: [x["clientid"] for x in self.api.get("/clients")["data"]] == ["stays"])
 
-    def test_no_setting_cuts_off_more_clients_than_its_dry_run_has_said(self) -> None:
-        for change in ("listeners.tcp.default.mountpoint elsewhere/",
-                       "listeners.tcp.default.namespace north"):
-            for i in range(3):
-                self.client(f"atm-{i}")
-            self.check(f"config set {change}", {"settings": 1, "connections": ("at_most", 3)})
-            self.broker.ask("config", "set", *change.split())
-            self.broker.wait_until_empty()
+    def test_a_setting_cuts_off_no_more_clients_than_its_dry_run_has_said(self) -> None:
+        for i in range(3):
+            self.client(f"atm-{i}").subscribe("commands")
+        self.check("config set authorization.no_match deny",
+                   {"settings": 1, "connections": ("at_most", 3)})
+        self.broker.ask("config", "set", "authorization.no_match", "deny")
+        self.broker.wait_until_empty()
 
     def test_devices_jobs_files_and_the_backlog_of_a_rule(self) -> None:
         registry = Registry(self.api)

@@ -296,7 +296,7 @@ class Import(Case):
         oauth2 = f"""oauth2 {{ enable = true, grant_type = client_credentials, timeout = 5s
             token_endpoint = "{self.tokens.url}", scope = 1234
             client_id = "{CLIENT_ID}", client_secret = "{CLIENT_SECRET}"
-            ssl {{ enable = true, verify = verify_none, password = "", depth = 10 }} }}"""
+            ssl {{ enable = true, verify = verify_none, password = "" }} }}"""
         said = self.bring("emqx", self.write("emqx.conf", f"""
             listeners.tcp.default.bind = "127.0.0.1:1883"
             authentication = [{{ mechanism = password_based, backend = http, method = post
