@@ -3,6 +3,7 @@
 #include "auth/backends/emqx4_dialect.hpp"
 #include "auth/name_regex.hpp"
 #include "cli/import/emqx_values.hpp"
+#include "config/text.hpp"
 
 #include <boost/algorithm/string/replace.hpp>
 
@@ -301,6 +302,10 @@ private:
         read_name(value, lists.clients, lists.client_regexes);
     } else if (name == "ipaddr") {
       lists.addresses = {value.text};
+      // The built-in database has an Erlang string, a list of characters.
+      for (const auto& code : value.items)
+        lists.addresses[0] +=
+          static_cast<char>(config::read_integer(code.text).value_or('?'));
     } else if (name == "ipaddrs") {
       for (const auto& address : items_of_list(value))
         lists.addresses.push_back(address.text);

@@ -84,8 +84,9 @@ class RealBackup(Case):
 class Conditions(Case):
     RULES = backup("emqx_acl", [
         (0, [("deny", "all", "all", b"door"), ("allow", "all", "all", b"news")]),
-        ((1, b"atm"), [("allow", ("ipaddr", b"127.0.0.2/32"), "all", b"door"),
-                       ("deny", ("and", [("ipaddr", b"127.0.0.2"), ("clientid", ("re", b"^x"))]),
+        ((1, b"atm"), [("allow", ("ipaddr", list(b"127.0.0.2/32")), "all", b"door"),
+                       ("deny", ("and", [("ipaddr", list(b"127.0.0.2")),
+                                         ("clientid", ("re", b"^x"))]),
                         "all", b"cash"),
                        ("allow", "all", "all", b"cash")]),
         ((1, b"till"), [("allow", "all", "all", b"door")]),
