@@ -60,8 +60,11 @@ api_result change_retainer(api_server& api, const api_request& request) {
     return api_result::failure(
       400, "BAD_REQUEST",
       "max_payload_size has to be a size such as 1MB, not an object");
-  return set_section(api, request, "retainer.", request.body.as_object(),
-                     &show_retainer);
+  auto changed = set_section(api, request, "retainer.",
+                             request.body.as_object(), &show_retainer);
+  // The audit log has the names of this route, not the full keys.
+  changed.audited = changed.audited_before = std::nullopt;
+  return changed;
 }
 
 api_result change_rewrites(api_server& api, const api_request& request) {
