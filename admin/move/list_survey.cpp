@@ -83,7 +83,7 @@ base::result<void> check_tenant(const handover& batch, const arrivals& here,
 }
 
 /// A client may have changed its subscriptions if it has connected since an
-/// earlier run has checked them.
+/// earlier run has checked them. So may a `take` that was interrupted.
 base::result<void> renew_subscriptions(handover& batch,
                                        const client_batch& list) {
   clients unchecked;
@@ -97,7 +97,8 @@ base::result<void> renew_subscriptions(handover& batch,
       client->subscriptions.clear();
     else if (checked == nullptr)
       unchecked.push_back(client);
-    else if (checked->as_string() != text_in(*client->there, "connected_at"))
+    else if (checked->as_string() != text_in(*client->there, "connected_at")
+             || client->is_here())
       outdated.push_back(unchecked.emplace_back(client));
   }
   batch.each(outdated, [&](moved_client& client, handover::worker& with) {
