@@ -37,7 +37,8 @@ class Imported(InFolder):
 
     def import_emqx5(self, text: str) -> str:
         others = "".join(f"listeners.{x}.default.enable = false\n" for x in ("ssl", "ws", "wss"))
-        conf = self.write("etc/emqx.conf", "authorization.no_match = allow\n" + others + text)
+        conf = self.write("etc/emqx.conf",
+                          "authorization { no_match = allow, sources = [] }\n" + others + text)
         return self.bring("emqx", conf, more=("--replace",))
 
     def import_emqx4(self, text: str, **tables: object) -> str:
