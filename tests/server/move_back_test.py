@@ -98,7 +98,8 @@ class EmqxCluster:
                     self.before_copy(name)
                 elif first >> 4 == PUBLISH and self.is_copy_to_other_node(first, body, host):
                     if not late:
-                        near.sendall(acknowledgement(PUBACK, read_publish(5, first, body).identifier))
+                        identifier = read_publish(5, first, body).identifier
+                        near.sendall(acknowledgement(PUBACK, identifier))
                         late = packet
                         continue
                     far.sendall(packet)
