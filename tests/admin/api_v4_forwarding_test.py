@@ -124,10 +124,11 @@ class Lists(ForwardingCase):
 
     def test_nodes_and_their_counters_are_those_of_both_brokers(self):
         with self.other.api() as there:
-            far, = self.column("/nodes", "node", there)
-        near = self.column("/nodes", "node")[0]
+            others = sorted(self.column("/nodes", "node", there))
+        near, far = self.column("/clients/username/atm", "node")
         for path in ("/nodes", "/brokers", "/stats", "/metrics"):
-            self.assertEqual(self.column(path, "node"), [near, far])
+            first, *rest = self.column(path, "node")
+            self.assertEqual((first, sorted(rest)), (near, others))
         self.assertEqual(self.api.data("/nodes/" + far)["node_status"], "Running")
         self.assertIn("connections.count", self.api.data(f"/nodes/{far}/stats"))
         for node, found in ((near, ["near"]), (far, [FAR])):
