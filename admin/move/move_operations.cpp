@@ -263,9 +263,11 @@ operation_result begin_branch::run(const operation_context& context) const {
     if (dry_run)
       return json::value(json::object{});
     change_branch(context.node.shared(), branch, [&](json::object& row) {
-      // A shorter list is a part of the branch, such as one outlet.
-      if (action == "count"
-          || listed + number_in(row, "unknown") >= number_in(row, "devices"))
+      // A shorter list is a part of the branch, such as one outlet, unless it
+      // lacks only unknown clients.
+      const auto devices = number_in(row, "devices");
+      if (action == "count" || listed >= devices
+          || listed + number_in(row, "unknown") >= devices + unknown)
         row = {{"devices", listed},
                {"here", here},
                {"no_session", no_session},
