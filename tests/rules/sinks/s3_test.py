@@ -9,20 +9,23 @@ import json
 import os
 import pathlib
 import random
+import re
 import signal
 import subprocess
 import tempfile
+import textwrap
 import time
 import unittest
 
 from tests.rules.sinks.publisher import Publisher
 from tests.rules.sinks.s3_archive import ArchiveCase, connector_for, publish_payloads
 from tests.rules.sinks.sink import Operator, Sink
-from tests.support.broker import Broker, troupe
+from tests.support.broker import Broker, ConfiguredBroker, troupe
 from tests.support.client import Client
 from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster, Node
+from tests.support.paths import ROOT
 from tests.support.targets.s3_stand_in import refusal
-from tests.support.targets.seaweedfs import BUCKET, SECRET
+from tests.support.targets.seaweedfs import ACCESS_KEY, BUCKET, SECRET
 from tests.support.versions import AS_OLD
 from tests.support.waiting import eventually
 
@@ -47,6 +50,23 @@ class Objects(ArchiveCase):
         self.assertEqual(300, subprocess.check_output(["zcat"], input=whole).count(b"\n"))
         self.assertEqual(300, sink.metrics()["success"])
         self.assertIn(sink.id, sink.operator.broker.ctl("rules", "list").stdout)
+
+    def test_the_guide_works(self) -> None:
+        guide = (ROOT / "docs/operating/archive.md").read_text()
+        sections = textwrap.dedent(guide.split("```toml\n")[1].split("```")[0])
+        for given, here in (("s3.example.org", f"127.0.0.1:{self.bucket.port}"), ("1h", "1s"),
+                            ("troupe", ACCESS_KEY), ("file:///etc/troupe/s3.secret", SECRET),
+                            ("archive", BUCKET)):
+            sections = sections.replace(f'"{given}"', f'"{here}"')
+        self.place = "readings"
+        with ConfiguredBroker("") as broker, Client(broker.port).connect("atm") as device:
+            broker.reload(sections)
+            eventually(lambda: re.search(r"s3:readings +connected",
+                                         broker.ctl("rules", "list").stdout), broker.log)
+            device.publish_acked("bank/7", b"42")
+            eventually(self.keys, broker.log)
+        (record,), = self.objects().values()
+        self.assertEqual(["atm", "bank/7", "42"], list(record.values())[1:])
 
     def test_an_object_has_one_period_and_qos_0_messages_too(self) -> None:
         sink = self.archive(fields="SELECT payload.n AS n, timestamp", time_interval="1s")
