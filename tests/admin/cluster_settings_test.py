@@ -137,6 +137,8 @@ verify = "verify_peer"}}
     def test_all_that_was_shown_can_be_sent_back(self) -> None:
         self.add_listeners()
         for section in (*self.api.get("/configs"), "global_zone", "auth.acl"):
+            if section == "imported_rules_file":  # It is a single setting of the file.
+                continue
             shown = self.api.get(f"/configs/{section}")
             self.assertEqual(shown, self.api.put(f"/configs/{section}", shown))
         self.api.post("/configs_reset/allow_anonymous")
