@@ -47,7 +47,8 @@ LISTENER = {
                   "supported_subprotocols": "mqtt, mqtt-v3, mqtt-v3.1.1, mqtt-v5",
                   "check_origin_enable": False, "allow_origin_absence": True,
                   "check_origins": "http://localhost:18083, http://127.0.0.1:18083",
-                  "proxy_address_header": "x-forwarded-for", "proxy_port_header": "x-forwarded-port",
+                  "proxy_address_header": "x-forwarded-for",
+                  "proxy_port_header": "x-forwarded-port",
                   "deflate_opts": {"mem_level": 8, "strategy": "default"}}}
 
 
@@ -96,14 +97,16 @@ class StartScript(unittest.TestCase):
             "file": {"default": {"enable": True, "level": "critical", "rotation_count": 10,
                                  "path": "${EMQX_LOG_DIR}/emqx.log", "time_offset": "system"}}})
         self.assertEqual("error", shown["level"])
-        shown = self.api.put("/configs/sys_topics", {"sys_msg_interval": "0s", "sys_event_messages": {
-            "client_connected": False, "client_subscribed": False, "client_unsubscribed": False}})
-        self.assertEqual(("disabled", False),
-                         (shown["sys_msg_interval"], shown["sys_event_messages"]["client_connected"]))
+        events = {"client_connected": False, "client_subscribed": False}
+        shown = self.api.put("/configs/sys_topics",
+                             {"sys_msg_interval": "0s", "sys_event_messages": events})
+        self.assertEqual("disabled", shown["sys_msg_interval"])
+        self.assertFalse(shown["sys_event_messages"]["client_connected"])
 
     def test_a_whole_listener_is_created_and_changed(self):
         self.assertEqual([], self.api.post("/listeners", LISTENER)["websocket"]["check_origins"])
-        websocket = {**LISTENER["websocket"], "check_origin_enable": True, "check_origins": "https://a"}
+        websocket = {**LISTENER["websocket"], "check_origin_enable": True,
+                     "check_origins": "https://a"}
         shown = self.api.put("/listeners/ws:web", {**LISTENER, "websocket": websocket})
         self.assertEqual(["https://a"], shown["websocket"]["check_origins"])
 

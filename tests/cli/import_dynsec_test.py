@@ -95,7 +95,8 @@ class BesideMosquitto(Case):
         content = document(
             [client("ann", "own"), client("bob"), client("off", "own", disabled=True),
              client("none"), client("both", "own", "guard"), {"username": "nopass"}],
-            [role("own", (SEND, "a/#", True, 0), (SEND, "a/y", False, 5), (PATTERN, "a/#", True, 0)),
+            [role("own", (SEND, "a/#", True, 0), (SEND, "a/y", False, 5),
+                  (PATTERN, "a/#", True, 0)),
              role("guard", (SEND, "a/x", False, 0)),
              role("read", (LITERAL, "b/#", True, 0), (SEND, "#", True, 0)),
              role("quiet", (SEND, "b/x", False, 0))],

@@ -100,7 +100,8 @@ class Conditions(Case):
             self.assertIn('"username":"till"', (self.made / "imported-users").read_text())
             with self.subTest(sources), self.serving() as broker:
                 for name, client_id, source, expected in (
-                        ("atm", "c", "127.0.0.1", "cash news"), ("atm", "x", "127.0.0.1", "cash news"),
+                        ("atm", "c", "127.0.0.1", "cash news"),
+                        ("atm", "x", "127.0.0.1", "cash news"),
                         ("atm", "c", "127.0.0.2", "door cash news"),
                         ("atm", "x", "127.0.0.2", "door news"),
                         ("atm", "kiosk", "127.0.0.2", "cash news"),
@@ -162,7 +163,8 @@ class Namespaces(Case):
 class AppendedRecords(Case):
     def test_the_last_record_of_a_key_counts(self):
         later = user("mqtt:global", b"b", password=b"later")
-        table = users(b"a", b"b", b"c") + item((USERS, ("mqtt:global", b"a"))) + item((USERS, *later))
+        deletion = item((USERS, ("mqtt:global", b"a")))
+        table = users(b"a", b"b", b"c") + deletion + item((USERS, *later))
         self.assertNotIn("same name", self.take(emqx_authn_mnesia=table))
         self.assertEqual({"b", "c"}, set(self.tenants()))
         with self.serving() as broker:
