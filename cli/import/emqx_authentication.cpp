@@ -37,11 +37,9 @@ std::string hash_name(const hocon_value& authenticator) {
   if (name == "pbkdf2")
     return "pbkdf2-" + text_or(algorithm->find("mac_fun"), "sha256") + ':'
            + text_or(algorithm->find("iterations"), "4096");
-  // A bcrypt hash names its algorithm, and `plain` has only a salt's position.
-  return (name == "bcrypt" || name == "plain" ? "sha256" : name)
-         + (text_or(algorithm->find("salt_position"), "") == "suffix"
-              ? "-suffix"
-              : "-prefix");
+  // A bcrypt hash names its algorithm.
+  return (name == "bcrypt" ? "sha256" : name) + '-'
+         + text_or(algorithm->find("salt_position"), "prefix");
 }
 
 /// Why the users of `database` cannot take the place of the first authenticator
@@ -123,6 +121,7 @@ void carry_hash_algorithm(import_draft& into, const hocon_value& database) {
                                           : setting("iterations", "0"));
   into.set_hash_algorithm(name, static_cast<std::uint32_t>(rounds.value_or(0)),
                           place_of(database));
+  into.set_uploaded_hashes(hash_name(database), place_of(database));
 }
 
 /// @param chain  the name of the chain that has `database`
@@ -151,15 +150,9 @@ void carry_users(import_draft& into, const import_files& from,
     const auto* const archive = from.archive();
     const bool has_table =
       archive != nullptr && archive->tables().contains(emqx_user_table);
-    if (has_table && hashes) {
-      const auto is = [database](const char* name, std::string_view value) {
-        return text_or(database->find("password_hash_algorithm", name), "")
-               == value;
-      };
-      emqx_database wanted{chain, *key, hashes.value(), is("name", "plain")};
-      wanted.hashes.is_unsalted = is("salt_position", "disable");
-      import_emqx_users(into, *archive, wanted, namespaces);
-    }
+    if (has_table && hashes)
+      import_emqx_users(into, *archive, {chain, *key, hashes.value()},
+                        namespaces);
     // The table is newer than the file that has filled it.
     if (const auto* const path = database->find("bootstrap_file");
         path != nullptr && !has_table)

@@ -301,7 +301,9 @@ private:
       if (!is_in_use(value))
         continue;
       if (verifies)
-        set("ssl_options." + name, config::quoted(value->text), *value);
+        set("ssl_options." + name,
+            config::quoted(value->text == "dn" ? "dn_emqx" : value->text),
+            *value);
       else if (is_in_use(listener_.find("proxy_protocol")))
         set("ssl_options." + name,
             config::quoted(forwarded_certificate_part(value->text)), *value);

@@ -22,26 +22,6 @@ constexpr auto table_advice =
      {"emqx_retainer", "publish the retained messages again"},
      {"", "it has no counterpart in this broker"}});
 
-/// Gives the user its hash, or the password of the algorithm `plain`.
-/// @returns what is wrong with them, or an empty text.
-std::string set_credential(auth::imported_user& user, const std::string& stored,
-                           const std::string& salt,
-                           const emqx_database& database) {
-  const bool salt_first = database.hashes.salt_first;
-  if (!database.is_plain) {
-    const auto hash = auth::hash_of_emqx(database.hashes, stored, salt);
-    if (!hash)
-      return hash.error();
-    user.who.hash = hash.value().text();
-  } else if (salt_first ? stored.starts_with(salt) : stored.ends_with(salt)) {
-    user.password =
-      stored.substr(salt_first ? salt.size() : 0, stored.size() - salt.size());
-  } else {
-    return "the password does not contain its salt";
-  }
-  return {};
-}
-
 } // namespace
 
 const erlang_term& expect_term(const erlang_term& term,
@@ -80,10 +60,9 @@ void import_emqx_users(import_draft& into, const emqx_archive& archive,
     }
     user.who.name = expect_term(id[1], text).text;
     user.who.superuser = row[3].is_atom("true");
-    auto problem = set_credential(
-      user, expect_term(row[1], text).text,
-      database.hashes.is_unsalted ? "" : expect_term(row[2], text).text,
-      database);
+    auto problem = auth::set_emqx_credential(
+      user, database.hashes, expect_term(row[1], text).text,
+      database.hashes.is_unsalted ? "" : expect_term(row[2], text).text);
     if (problem.empty())
       problem = namespaces.place(user.who, database.key,
                                  key.size() == 3 ? key[0].text : "");

@@ -20,7 +20,6 @@ struct emqx_database {
   std::string chain; ///< `mqtt:global`, or the ID of a listener
   user_key key = user_key::user_name;
   auth::hashed_with hashes;
-  bool is_plain = false; ///< Only the salt's position in `hashes` counts.
 };
 
 void import_emqx_users(import_draft& into, const emqx_archive& archive,

@@ -213,6 +213,16 @@ class Uploads(Imported):
             with self.subTest(how), Broker("auth.users.hashed_with=" + how, http=True) as broker:
                 self.check(broker, hashed)
 
+    def test_the_import_keeps_the_whole_algorithm(self) -> None:
+        for algorithm, hashed in (
+                ("name = sha256", hashlib.sha256(b"5e1fsecret").hexdigest()),
+                ("name = pbkdf2, mac_fun = sha512, iterations = 4096",
+                 hashlib.pbkdf2_hmac("sha512", b"secret", b"5e1f", 4096).hex())):
+            self.import_emqx5("authentication = [{ mechanism = password_based, backend = "
+                              f"built_in_database, password_hash_algorithm {{ {algorithm} }} }}]")
+            with self.subTest(algorithm), self.serving(http=True) as broker:
+                self.check(broker, hashed)
+
     def test_hashes_of_an_unknown_algorithm_are_refused(self) -> None:
         with Broker("auth.users.hashed_with=", http=True) as broker:
             self.upload(broker, "ab" * 32, 400)
