@@ -3,6 +3,7 @@
 #include "auth/backends/definition.hpp"
 #include "auth/backends/request_template.hpp"
 #include "auth/tenant_name.hpp"
+#include "cli/import/emqx4_conf.hpp"
 #include "cli/import/emqx_oauth2.hpp"
 #include "cli/import/emqx_table_writer.hpp"
 #include "cli/import/emqx_values.hpp"
@@ -17,14 +18,6 @@
 namespace troupe::cli {
 
 namespace {
-
-hocon_value unquoted_text(const hocon_value& beside, std::string text) {
-  hocon_value value;
-  value.text = std::move(text);
-  value.file = beside.file;
-  value.line = beside.line;
-  return value;
-}
 
 void erase_member(hocon_value& object, std::string_view key) {
   std::erase_if(object.members,
@@ -72,7 +65,7 @@ void erase_unused_settings(hocon_value& entry) {
 
 /// Early releases of EMQX 5 have these LDAP settings outside of `method`.
 void move_ldap_method(hocon_value& entry) {
-  auto method = unquoted_text(entry, {});
+  auto method = plain_from(entry, {});
   method.what = hocon_value::kind::object;
   for (const auto* key : {"password_attribute", "is_superuser_attribute"})
     if (const auto* value = entry.find(key)) {
@@ -147,7 +140,7 @@ void add_any_claims(hocon_value& entry) {
          {{"mechanism", text_or(entry.find("mechanism"), "")},
           {"verify_claims", checked}}))
     entry.merge(std::string{name},
-                unquoted_text(entry, std::string{auth::backends::any_claim}));
+                plain_from(entry, std::string{auth::backends::any_claim}));
 }
 
 /// Rewrites what EMQX accepts and this broker refuses, with the same meaning.
@@ -158,7 +151,7 @@ void adapt_backend(server::chain_kind kind, hocon_value& entry) {
   const bool is_source = kind == server::chain_kind::authorization;
   const auto type = text_or(entry.find(is_source ? "type" : "backend"), "");
   if (type == "mysql" && entry.find("username") == nullptr)
-    entry.merge("username", unquoted_text(entry, "root"));
+    entry.merge("username", plain_from(entry, "root"));
   if (!is_source && type == "ldap" && entry.find("method") == nullptr)
     move_ldap_method(entry);
   adapt_templates(entry, is_source, type == "http");
@@ -167,7 +160,7 @@ void adapt_backend(server::chain_kind kind, hocon_value& entry) {
         config::read_integer(text_or(entry.find("pool_size"), ""));
       size && *size > pool_size_max)
     entry.merge("pool_size",
-                unquoted_text(entry, std::to_string(pool_size_max)));
+                plain_from(entry, std::to_string(pool_size_max)));
 }
 
 /// Why the broker would refuse an entry of `client_attrs_init`; empty if not.

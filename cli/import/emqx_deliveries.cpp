@@ -6,6 +6,8 @@
 #include "config/auto_subscribe.hpp"
 #include "config/text.hpp"
 
+#include <boost/algorithm/string/replace.hpp>
+
 namespace troupe::cli {
 
 namespace {
@@ -42,13 +44,6 @@ private:
   import_draft& into_;
   config::table_list entries_;
 };
-
-std::string with_peerhost(std::string topic) {
-  constexpr std::string_view host = "${host}";
-  for (auto at = topic.find(host); at != topic.npos; at = topic.find(host, at))
-    topic.replace(at, host.size(), "${peerhost}");
-  return topic;
-}
 
 void carry_emqx4_subscriptions(import_draft& into, emqx4_conf& conf) {
   const std::string prefix = "module.subscription.";
@@ -118,7 +113,8 @@ void import_emqx_deliveries(import_draft& into, const hocon_value& conf) {
        enabled_entries(conf.find("auto_subscribe", "topics"))) {
     config::text_table entry;
     for (const auto& member : one->members)
-      entry[member.key] = with_peerhost(member.value.text);
+      entry[member.key] = 
+        boost::replace_all_copy(member.value.text, "${host}", "${peerhost}");
     list.add(entry, place_of(*one));
   }
 }

@@ -64,11 +64,6 @@ constexpr auto of_bridge = std::to_array<std::string_view>(
    "notifications_local_only", "password", "restart_timeout", "round_robin",
    "start_type", "threshold", "topic", "try_private", "username"});
 
-template <std::size_t N>
-bool is_in(const std::array<std::string_view, N>& all, std::string_view x) {
-  return std::find(all.begin(), all.end(), x) != all.end();
-}
-
 /// Mosquitto's order of included files, of which the last has the last word:
 /// A.conf, a.conf, B.conf, b.conf.
 bool comes_before(const std::string& a, const std::string& b) {
@@ -167,7 +162,7 @@ private:
     } else if (word == "listener") {
       begin_listener(x);
     } else if (word.starts_with("bridge_") || word.starts_with("local_")
-               || word.starts_with("remote_") || is_in(of_bridge, word)) {
+               || word.starts_with("remote_") || std::ranges::contains(of_bridge, word)) {
       if (!bridge_)
         into_.leave_out(x.at, "this bridge option is ignored, because no "
                               "connection line precedes it");
@@ -183,8 +178,8 @@ private:
         made.port = port_of(x.value);
       else
         made.host = x.value;
-    } else if (is_in(of_listener, word)
-               || (conf_.per_listener && is_in(of_security, word))) {
+    } else if (std::ranges::contains(of_listener, word)
+               || (conf_.per_listener && std::ranges::contains(of_security, word))) {
       if (listener_ == none)
         listener_ = default_listener(x.at);
       conf_.listeners[listener_].options.put(word, x);

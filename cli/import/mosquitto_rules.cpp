@@ -2,6 +2,8 @@
 
 #include "base/ascii.hpp"
 
+#include <boost/algorithm/string/replace.hpp>
+
 #include <algorithm>
 #include <map>
 #include <optional>
@@ -86,14 +88,6 @@ acl_lines read_lines(import_draft& into, const import_file& file) {
   return made;
 }
 
-std::string replaced(std::string text, std::string_view what,
-                     std::string_view with) {
-  for (auto at = text.find(what); at != text.npos;
-       at = text.find(what, at + with.size()))
-    text.replace(at, what.size(), with);
-  return text;
-}
-
 /// What a filter for whole topics means for what is behind the mount point.
 /// @param denies  a placeholder may then match a level of the mount point
 /// @returns none if it matches nothing there.
@@ -176,9 +170,10 @@ private:
         import_topic filter{std::move(*topic)};
         if (filter.filter.find("${") != std::string::npos)
           filter.unsupported = "${";
-        if (are_patterns)
-          filter.filter = replaced(replaced(filter.filter, "%c", "${clientid}"),
-                                   "%u", "${username}");
+        if (are_patterns) {
+          boost::replace_all(filter.filter, "%c", "${clientid}");
+          boost::replace_all(filter.filter, "%u", "${username}");
+        }
         // A pattern with %u says nothing about clients without a user name.
         if (are_patterns && x.topic.find("%u") != x.topic.npos)
           rule.user_patterns = {"*"};
