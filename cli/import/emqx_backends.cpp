@@ -159,8 +159,7 @@ void adapt_backend(server::chain_kind kind, hocon_value& entry) {
   if (const auto size =
         config::read_integer(text_or(entry.find("pool_size"), ""));
       size && *size > pool_size_max)
-    entry.merge("pool_size",
-                plain_from(entry, std::to_string(pool_size_max)));
+    entry.merge("pool_size", plain_from(entry, std::to_string(pool_size_max)));
 }
 
 /// Why the broker would refuse an entry of `client_attrs_init`; empty if not.

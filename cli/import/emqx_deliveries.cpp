@@ -113,7 +113,7 @@ void import_emqx_deliveries(import_draft& into, const hocon_value& conf) {
        enabled_entries(conf.find("auto_subscribe", "topics"))) {
     config::text_table entry;
     for (const auto& member : one->members)
-      entry[member.key] = 
+      entry[member.key] =
         boost::replace_all_copy(member.value.text, "${host}", "${peerhost}");
     list.add(entry, place_of(*one));
   }

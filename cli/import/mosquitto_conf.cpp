@@ -162,7 +162,8 @@ private:
     } else if (word == "listener") {
       begin_listener(x);
     } else if (word.starts_with("bridge_") || word.starts_with("local_")
-               || word.starts_with("remote_") || std::ranges::contains(of_bridge, word)) {
+               || word.starts_with("remote_")
+               || std::ranges::contains(of_bridge, word)) {
       if (!bridge_)
         into_.leave_out(x.at, "this bridge option is ignored, because no "
                               "connection line precedes it");
@@ -179,7 +180,8 @@ private:
       else
         made.host = x.value;
     } else if (std::ranges::contains(of_listener, word)
-               || (conf_.per_listener && std::ranges::contains(of_security, word))) {
+               || (conf_.per_listener
+                   && std::ranges::contains(of_security, word))) {
       if (listener_ == none)
         listener_ = default_listener(x.at);
       conf_.listeners[listener_].options.put(word, x);

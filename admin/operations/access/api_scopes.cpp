@@ -3,6 +3,8 @@
 #include "config/text.hpp"
 #include "server/text/text.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 namespace troupe::admin {
@@ -38,10 +40,6 @@ constexpr api_scope scopes[] = {
    std::nullopt, true},
 };
 
-bool has(const std::vector<std::string>& all, std::string_view name) {
-  return std::find(all.begin(), all.end(), name) != all.end();
-}
-
 } // namespace
 
 std::span<const api_scope> api_scopes() { return scopes; }
@@ -54,12 +52,13 @@ std::string_view scope_name(route_scope scope) {
 }
 
 bool allows(const key_scopes& key, route_scope needed) {
-  return !key || needed == route_scope::none || has(*key, scope_name(needed))
-         || has(*key, default_scope);
+  return !key || needed == route_scope::none
+         || std::ranges::contains(*key, scope_name(needed))
+         || std::ranges::contains(*key, default_scope);
 }
 
 bool lists_scope(const key_scopes& key, std::string_view name) {
-  return key && has(*key, name);
+  return key && std::ranges::contains(*key, name);
 }
 
 std::string read_scopes(std::string_view text, key_scopes& into) {
@@ -72,23 +71,18 @@ std::string read_scopes(std::string_view text, key_scopes& into) {
     known.emplace_back(x.name);
   into.emplace();
   for (const auto& name : config::read_text_list(text).texts) {
-    if (!has(known, name))
+    if (!std::ranges::contains(known, name))
       return "there is no scope "
              + server::printable(server::shortened(name, 64))
              + "; there are: " + print_scopes(known);
-    if (!has(*into, name))
+    if (!std::ranges::contains(*into, name))
       into->push_back(name);
   }
   return {};
 }
 
 std::string print_scopes(const key_scopes& x) {
-  if (!x)
-    return "unset";
-  std::string text;
-  for (const auto& name : *x)
-    text += (text.empty() ? "" : ", ") + name;
-  return text;
+  return x ? fmt::to_string(fmt::join(*x, ", ")) : "unset";
 }
 
 } // namespace troupe::admin

@@ -9,6 +9,8 @@
 #include "net/tcp.hpp"
 #include "server/broker.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 namespace troupe::admin::ops {
@@ -41,11 +43,9 @@ namespace {
 base::result<auth::ban_kind> ban_kind_of(const std::string& text) {
   if (const auto kind = auth::ban_kind_from(text))
     return *kind;
-  std::string names;
-  for (const auto name : auth::ban_kind_names)
-    names += (names.empty() ? "" : ", ") + std::string{name};
-  return invalid(in_quotes(text) + " is not a kind of ban: KIND is one of "
-                 + names);
+  return invalid(fmt::format("{} is not a kind of ban: KIND is one of {}",
+                             in_quotes(text),
+                             fmt::join(auth::ban_kind_names, ", ")));
 }
 
 base::result<void> save_bans(server::broker& broker) {

@@ -4,6 +4,8 @@
 #include "admin/operations/operation_table.hpp"
 #include "server/broker.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 namespace troupe::admin::ops {
@@ -81,12 +83,9 @@ operation_result set_log_level::run(const control_context& context) const {
   constexpr auto names = config::choices<config::log_level>;
   if (!level.empty()) {
     const auto found = std::find(names.begin(), names.end(), level);
-    if (found == names.end()) {
-      std::string all;
-      for (const auto name : names)
-        all += (all.empty() ? "" : ", ") + std::string{name};
-      return invalid(in_quotes(level) + " is no level: it is one of " + all);
-    }
+    if (found == names.end())
+      return invalid(fmt::format("{} is no level: it is one of {}",
+                                 in_quotes(level), fmt::join(names, ", ")));
     log.set_level(static_cast<config::log_level>(found - names.begin()));
   }
   return json::value{
