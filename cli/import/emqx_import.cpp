@@ -80,7 +80,8 @@ struct section_advice {
 constexpr auto advice_for_sections = std::to_array<section_advice>(
   {{"cluster", "see docs/operating/cluster.md for how nodes find each other"},
    {"dashboard", "create dashboard users with troupe ctl user create, and set "
-                 "http.bind to reach the dashboard from other machines; TOTP "
+                 "http.bind to reach the dashboard from other machines; OpenID "
+                 "Connect is carried over by itself, but TOTP "
                  "and LDAP are not carried over, see "
                  "docs/reference/dashboard.md"},
    {"force_shutdown", "the sections overload and mqtt limit each client"},
