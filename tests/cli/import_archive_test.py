@@ -133,7 +133,8 @@ class Content(Case):
         said = self.take(content)
         self.assertNotIn("BEGIN", said + (self.made / "troupe.toml").read_text())
         key = self.settings()["listeners"]["ssl"]["default"]["ssl_options"]["keyfile"]
-        self.assertEqual(0o600, os.stat(key.replace("${config_dir}", str(self.made))).st_mode & 0o777)
+        key = key.replace("${config_dir}", str(self.made))
+        self.assertEqual(0o600, os.stat(key).st_mode & 0o777)
         self.bring("emqx", self.folder / "export.tar.gz", code=EXIT_FAILURE)  # without --replace
         with self.serving() as broker, \
                 TlsClient(broker.port_of("ssl:default"), certs / "ca.pem") as client:

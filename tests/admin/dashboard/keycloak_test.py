@@ -48,6 +48,7 @@ class SingleSignOn(unittest.TestCase):
         self.browser = self.enterContext(Browser())
 
     def serve_from(self, node: Node) -> None:
+        assert node.http_port
         self.proxy.behind = node.http_port
 
     def as_root(self, method: str, path: str, status: int = 200) -> Any:

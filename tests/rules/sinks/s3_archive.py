@@ -158,8 +158,12 @@ class ArchiveCase(unittest.TestCase):
         action["parameters"] |= parameters
         sink.operator.expect(200, "PUT", f"/actions/{sink.id}", action)
 
+    def send(self, sink: Sink, payloads: Iterable[bytes]) -> None:
+        assert sink.operator.broker.port
+        publish_payloads(sink.operator.broker.port, self.place, payloads)
+
     def publish(self, sink: Sink, numbers: Iterable[int], noise: bool = False) -> None:
-        publish_payloads(sink.operator.broker.port, self.place, (json.dumps({
+        self.send(sink, (json.dumps({
             "n": n, "noise": random.randbytes(NOISE_BYTES if noise else 0).hex()}).encode()
             for n in numbers))
 

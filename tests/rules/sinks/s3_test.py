@@ -16,9 +16,10 @@ import tempfile
 import textwrap
 import time
 import unittest
+from typing import Any
 
 from tests.rules.sinks.publisher import Publisher
-from tests.rules.sinks.s3_archive import ArchiveCase, connector_for, publish_payloads
+from tests.rules.sinks.s3_archive import ArchiveCase, connector_for
 from tests.rules.sinks.sink import Operator, Sink
 from tests.support.broker import Broker, ConfiguredBroker, troupe
 from tests.support.client import Client
@@ -261,7 +262,7 @@ class Faults(ArchiveCase):
 
 
 class ThreeNodes(ArchiveCase):
-    def start(self, *settings: str, **aggregation: object) -> Sink:
+    def start(self, *settings: str, **aggregation: Any) -> Sink:
         self.cluster = self.enterContext(
             Cluster(TOLERATE_SLOW_DISKS, TOLERATE_STALLS, *settings, http=True))
         self.cluster.wait_until_placed()
@@ -269,7 +270,7 @@ class ThreeNodes(ArchiveCase):
 
     def leave_leader(self, sink: Sink) -> Node:
         """The operator turns to another node. @returns the leader of shard 0"""
-        leader = self.cluster.node(eventually(lambda: self.cluster.leaders().get(0)))
+        leader = self.cluster.node(eventually(lambda: self.cluster.leaders().get(0, "")))
         sink.operator.broker = self.cluster.running_member(but=leader)
         return leader
 
@@ -343,7 +344,7 @@ class Load(ArchiveCase):
         count = 300_000
         sink = self.archive(fields="SELECT *")
         sink.enable("false")
-        publish_payloads(sink.operator.broker.port, self.place, (json.dumps({
+        self.send(sink, (json.dumps({
             "n": n, "at": time.time_ns(), "id": random.randbytes(16).hex(),
             **{f"sensor_{i}": round(random.uniform(0, 100), 2) for i in range(7)}}).encode()
             for n in range(count)))
@@ -357,11 +358,12 @@ class Load(ArchiveCase):
         # Each message has 100 outputs, so the object is much larger than its messages.
         sink = self.archive(fields="FOREACH payload.all DO payload.noise", max_records=40)
         sink.enable("false")
-        publish_payloads(sink.operator.broker.port, self.place, (json.dumps({
+        self.send(sink, (json.dumps({
             "all": [0] * 100, "noise": random.randbytes(50_000).hex()}).encode()
             for _ in range(40)))
         _, growth = self.drain(sink, 4_000)
-        size = len(self.bucket.ask("GET", *self.keys()))
+        key, = self.keys()
+        size = len(self.bucket.ask("GET", key))
         print(f"\nthe broker grew by {growth >> 20} MB for an object of {size >> 20} MB")
         self.assertGreater(size, 200 << 20)
         self.assertLess(growth, 100 << 20)
