@@ -1,9 +1,11 @@
 #include "admin/api/api_callers.hpp"
 
+#include "actors/routing/metadata/record_board.hpp"
 #include "actors/tenants/tenant_table.hpp"
 #include "admin/api/api_rights.hpp"
 #include "admin/http/request_source.hpp"
 #include "admin/operations/access/tenant_roles.hpp"
+#include "admin/operations/access/token_fields.hpp"
 #include "base/ascii.hpp"
 #include "base/secrets.hpp"
 #include "base/wall_time.hpp"
@@ -141,7 +143,16 @@ api_callers::permission api_callers::check_key(std::string_view encoded,
 api_callers::permission api_callers::check_token(std::string_view token,
                                                  const api_call& call) {
   const auto now_ms = base::wall_ms();
+  const auto known_revision = records_->last_revision();
   const auto user = tokens_->check(token, now_ms);
+  // A 401 would make a dashboard forget a login that is valid.
+  if (!user && number_in_token(token, token_field::revision) > known_revision) {
+    auto later = api_result::failure(
+      503, "SERVICE_UNAVAILABLE",
+      "this node has not received your login from the cluster yet; try again");
+    later.headers.emplace_back("Retry-After", "1");
+    return {{}, std::move(later)};
+  }
   const auto policy = logins_->get();
   if (!user || !policy.accepts_token_of(*user)
       || !tenant_exists(*records_, user->tenant))

@@ -70,6 +70,14 @@ class People(unittest.TestCase):
                 "GET", "/clients", headers={"Authorization": "Bearer " + bad})
             self.assertEqual(401, status, bad)
 
+    def test_a_token_from_a_later_state_of_the_cluster_is_to_be_tried_again(self):
+        parts = self.log_in().headers["Authorization"].split(".")
+        self.assertGreater(int(parts[4]), 0)
+        parts[4] = str(int(parts[4]) + 10 ** 9)
+        status, _, headers = self.api().ask(
+            "GET", "/clients", headers={"Authorization": ".".join(parts)})
+        self.assertEqual((503, "1"), (status, headers["Retry-After"]))
+
     def test_who_guesses_has_to_wait(self):
         self.log_in()
         api = self.api()

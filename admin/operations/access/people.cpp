@@ -1,6 +1,7 @@
 #include "admin/operations/access/people.hpp"
 
 #include "admin/operations/access/api_scopes.hpp"
+#include "admin/operations/access/token_fields.hpp"
 #include "auth/password_hash.hpp"
 #include "base/secrets.hpp"
 #include "base/utf8.hpp"
@@ -11,6 +12,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <utility>
 
 namespace troupe::admin {
 
@@ -214,9 +216,14 @@ std::string login_tokens::make(const person& of, std::int64_t now_ms,
   if (with.empty())
     return {};
   const auto ends = now_ms + valid_for.count();
+  std::uint64_t user_revision = 0;
+  std::uint64_t key_revision = 0;
+  static_cast<void>(users_.find(of.name, &user_revision));
+  static_cast<void>(signing_key_.find({}, &key_revision));
   const auto text = base::to_hex(of.name) + '.' + of.version + '.'
                     + std::to_string(ends) + '.'
-                    + base::to_hex(base::random_bytes(8));
+                    + base::to_hex(base::random_bytes(8)) + '.'
+                    + std::to_string(std::max(user_revision, key_revision));
   return text + '.' + sign(text, with);
 }
 
@@ -227,15 +234,13 @@ std::optional<person> login_tokens::check(std::string_view token,
   if (text.empty() || with.empty()
       || !base::equal_in_constant_time(sign(text, with), signature))
     return std::nullopt;
-  const auto first = text.find('.');
-  const auto second = text.find('.', first + 1);
-  const auto name = base::from_hex(text.substr(0, first));
-  const auto ends =
-    std::strtoll(std::string{text.substr(second + 1)}.c_str(), nullptr, 10);
-  if (!name || ends <= now_ms || ended_.contains(token_digest(token)))
+  const auto name = base::from_hex(text_in_token(text, token_field::name));
+  const auto ends = number_in_token(text, token_field::ends_ms);
+  if (!name || std::cmp_less_equal(ends, now_ms)
+      || ended_.contains(token_digest(token)))
     return std::nullopt;
   auto whose = users_.find(*name);
-  if (!whose || whose->version != text.substr(first + 1, second - first - 1))
+  if (!whose || whose->version != text_in_token(text, token_field::version))
     return std::nullopt;
   return whose;
 }

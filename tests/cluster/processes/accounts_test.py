@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
 """Users and rules that were made over the API of one node of three."""
 
+import signal
 import unittest
 
-from tests.support.api import Api, administrator
+from tests.support.api import Api, administrator, log_in
 from tests.support.client import Client
 from tests.support.cluster import Cluster
 from tests.support.waiting import wait_until
@@ -64,6 +65,22 @@ class Accounts(unittest.TestCase):
             with Client(node.port) as anonymous, Client(node.port) as named:
                 anonymous.connect("anonymous", code=0x87)
                 named.connect("ann", user="ann", password="wrong", code=0x86)
+
+    def test_a_node_that_lags_does_not_call_a_new_token_invalid(self) -> None:
+        late = self.cluster.node("c" if self.cluster.leaders()[0] != "c" else "b")
+        for number in range(6):
+            late.process.send_signal(signal.SIGSTOP)
+            try:
+                with log_in(self.cluster.nodes[0], f"user{number}") as fresh:
+                    api = self.enterContext(Api(late))
+                    api.connection.request("GET", api.base + "/whoami", headers=fresh.headers)
+            finally:
+                late.process.send_signal(signal.SIGCONT)
+            with api.connection.getresponse() as answer:
+                self.assertIn(answer.status, (200, 503), answer.read())
+            with Api(late) as again:
+                wait_until(lambda: again.ask("GET", "/whoami", headers=fresh.headers)[0] == 200,
+                           "the node does not accept the token")
 
 
 if __name__ == "__main__":
