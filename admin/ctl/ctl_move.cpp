@@ -61,9 +61,14 @@ std::string print_other_broker(const json::object& other) {
   if (other.contains("api_error"))
     return text + "What waits at the other broker is not known: "
            + server::printable(text_in(other, "api_error")) + ".\n";
+  // EMQX renews a session's figures only every 30 seconds, so only the link's
+  // probe can show that its queue is empty.
+  const auto queued = link.empty() || number_in(other, "link_queue") != 0
+                        ? text_in(other, "link_queue")
+                        : std::string{"an unknown number of"};
   return text + "Still at the other broker: " + text_in(other, "sessions")
          + " sessions, " + text_in(other, "delayed") + " delayed messages, and "
-         + text_in(other, "link_queue") + " messages for the link.\n";
+         + queued + " messages for the link.\n";
 }
 
 std::string print_branches(const json::value& answer) {

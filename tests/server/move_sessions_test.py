@@ -1052,6 +1052,8 @@ class Lists(MoveCase):
         self.assertNotEqual(done.returncode, 0)
         self.assertIn("refuses", done.stderr)
         self.assertEqual(self.move("check", code=1)["counts"], {"link_down": 1})
+        self.assertIn("an unknown number of messages for the link",
+                      self.broker.ctl("move", "status").stdout)
 
     def test_a_link_without_a_user_name_moves_nothing(self):
         self.other = self.enterContext(OtherBroker())
