@@ -439,7 +439,8 @@ void cluster_run::split() {
   ++result_.splits;
   seen_.order.has_one_shard = false;
   nodes_.split(wanted);
-  const auto trouble_at = chance(70) ? one_of(60) : UINT32_MAX;
+  // Most splits take few steps, and a later trouble would miss them.
+  auto trouble_at = chance(70) ? one_of(12) : UINT32_MAX;
   for (std::uint32_t step = 0;
        step < 200 && seen_.sound() && (step < 20 || nodes_.is_splitting());
        ++step) {
@@ -453,11 +454,13 @@ void cluster_run::split() {
       wake();
     }
     const auto node = one_of(nodes_.size());
-    if (step == trouble_at && options_.crashes && nodes_.up(node)
-        && chance(60)) {
-      result_.kills_in_split += nodes_.is_splitting() ? 1 : 0;
+    const bool is_due = step >= trouble_at && nodes_.is_splitting();
+    if (is_due)
+      trouble_at = UINT32_MAX;
+    if (is_due && options_.crashes && nodes_.up(node) && chance(60)) {
+      ++result_.kills_in_split;
       crash(node);
-    } else if (step == trouble_at || chance(1)) {
+    } else if (is_due || chance(1)) {
       something_rare();
     }
   }
