@@ -109,8 +109,9 @@ class PageTest(Checkout):
     def test_the_rows_of_the_readme_get_what_the_readme_says(self) -> None:
         self.run_command()
         for headline in HEADLINES:
-            self.assertEqual(self.loads[headline.row], [("troupe", 10)] * 3)
-        self.assertRegex((self.root / READMES[0]).read_text(), "of 3 rounds.* at least 10 s")
+            seconds = 10 if headline.section == "traffic" else 5
+            self.assertEqual(self.loads[headline.row], [("troupe", seconds)] * 3)
+        self.assertRegex((self.root / READMES[0]).read_text(), "least 3 rounds.* at least 5 s")
 
     def test_an_outdated_translation_stays_outdated(self) -> None:
         with (self.root / READMES[0]).open("a") as file:
