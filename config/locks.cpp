@@ -11,9 +11,9 @@ constexpr std::string_view operator_access[] = {"https.", "dashboard.sso.",
 
 /// These are harmless, although they are free text or stand beside a secret.
 constexpr std::string_view harmless_keys[] = {
-  "backup.schedule", "devices.renewal.certificate_path",
-  "devices.renewal.timeout", "devices.renewal.validity",
-  "mqtt.response_information"};
+  "auth.users.hashed_with",           "backup.schedule",
+  "devices.renewal.certificate_path", "devices.renewal.timeout",
+  "devices.renewal.validity",         "mqtt.response_information"};
 
 lock lock_of(const setting& one, bool is_beside_secret) {
   const auto key = one.key();

@@ -30,7 +30,9 @@ class WithBroker(unittest.TestCase):
 def lists_in(schema: dict[str, Any], path: tuple[str | int, ...] = ()
              ) -> Iterator[tuple[tuple[str | int, ...], dict[str, Any]]]:
     """Every place in a request that can hold several items, with its schema."""
-    if schema.get("type") in (None, "array") or "additionalProperties" in schema:
+    # True stands for further settings, whose names are fixed.
+    is_map = schema.get("additionalProperties", True) is not True
+    if schema.get("type") in (None, "array") or is_map:
         yield path, schema
     if "items" in schema:
         yield from lists_in(schema["items"], (*path, 0))

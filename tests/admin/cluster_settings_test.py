@@ -28,6 +28,7 @@ REWRITE = {"action": "publish", "source_topic": "old/#", "re": "^old/(.+)$", "de
 SAMPLES: dict[str, Any] = {
     "mqtt.client_attrs_init": [{"expression": "username", "set_as_attr": "owner"}],
     "mqtt.response_information": "replies/",
+    "auth.users.hashed_with": "sha256-prefix",
     "auto_subscribe.topics": [{"topic": "down/${clientid}", "qos": "1"}],
     "rewrite.rules": [REWRITE],
     "actors.match_cache_entries": 16,
@@ -111,6 +112,8 @@ verify = "verify_peer"}}
             name = re.sub(r"^listeners\.\w+\.\w+", "listeners", key)
             if row["locked"] or name in tried or key.endswith(UNTRIED):
                 continue
+            if re.match(r"listeners\.(tcp|ws|unix)\..*ssl_options", key):
+                continue  # They need the PROXY protocol; the TLS listener has them too.
             tried.add(name)
             with self.subTest(key):
                 value = other_value(row)

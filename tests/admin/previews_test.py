@@ -46,7 +46,6 @@ HARMLESS = {
     "It resets counters or a cache.": "backends reset-cache, rules reset",
     "The messages are kept or delivered.": """
         dead-letters add, dead-letters replay, groups settle, rules skip""",
-    "It moves the sessions of a list, with their messages.": "move back, move take",
     "It sets the data aside, and deletes none.": "site rejoin",
     "It tells its size itself, or another command does.": """
         cluster recover, job approve, job create, reload, site promote"""}
