@@ -28,6 +28,7 @@ const erlang_term& expect_term(const erlang_term& term,
                                erlang_term::kind what) {
   if (term.what != what)
     throw std::runtime_error(unknown_row_shape);
+  // NOLINTNEXTLINE(bugprone-return-const-ref-from-parameter): a table owns it.
   return term;
 }
 

@@ -92,9 +92,11 @@ std::string import_accounts::text(
               + json::serialize(json::string_view{name}) + ',';
     text += "\"rules\":[";
     std::size_t bytes = 0;
-    for (; at.is_in(owner); at.next())
-      if ((bytes += at->value.size() + acl_default_bytes) <= acl_record_bytes)
+    for (; at.is_in(owner); at.next()) {
+      bytes += at->value.size() + acl_default_bytes;
+      if (bytes <= acl_record_bytes)
         text.append(at->value) += ',';
+    }
     if (bytes > acl_record_bytes) {
       on_overflow(name);
       text += R"({"topic":"#","permission":"deny","action":"all"},)"
