@@ -105,10 +105,11 @@ func isLargeAppend(m *raftpb.Message) bool {
 }
 
 // smallAppendClass finds the appends that only tell a new commit index. One that
-// repeats it asks the follower for the end of its log.
+// repeats it asks the follower for the end of its log. So does one that holds back
+// entries because the window is full: no other append follows until it is answered.
 func (r *replica) smallAppendClass(m *raftpb.Message) uint64 {
 	before := r.noticed[m.GetTo()]
-	if len(m.Entries) > 0 || m.GetCommit() <= before {
+	if len(m.Entries) > 0 || m.GetCommit() <= before || m.GetIndex() < r.log.last() {
 		return classAppend
 	}
 	r.noticed[m.GetTo()] = m.GetCommit()

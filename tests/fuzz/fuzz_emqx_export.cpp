@@ -61,7 +61,8 @@ void read_archive(std::string_view bytes) {
         broken("no path leaves the archive");
       std::string content;
       tar.read(content, 2 * bytes_max);
-      if ((total += content.size()) > bytes_max)
+      total += content.size();
+      if (total > bytes_max)
         broken("the content keeps within the limit");
       read_table(content);
     }

@@ -122,7 +122,7 @@ BOOST_AUTO_TEST_CASE(mqtt5_6_0_0_4_mqtt_is_chosen_or_else_what_comes_first) {
     BOOST_TEST(ask(offer(name)).subprotocol == name);
   // In several headers.
   auto twice = offer("amqp");
-  twice.push_back("Sec-WebSocket-Protocol: mqtt-v5");
+  twice.emplace_back("Sec-WebSocket-Protocol: mqtt-v5");
   BOOST_TEST(ask(twice).subprotocol == "mqtt-v5");
   // By setting.
   websocket_settings settings;
@@ -260,7 +260,7 @@ BOOST_AUTO_TEST_CASE(origins_are_checked_when_they_are_set) {
     check_refused(ask(from(other), settings), 403,
                   "pages of this origin may not connect here");
   auto twice = from("https://a.example");
-  twice.push_back("Origin: https://a.example");
+  twice.emplace_back("Origin: https://a.example");
   check_refused(ask(twice, settings), 403,
                 "pages of this origin may not connect here");
   settings.allow_missing_origin = false;
