@@ -62,4 +62,20 @@ BOOST_AUTO_TEST_CASE(a_large_probe_is_repeated_ever_more_rarely) {
   BOOST_TEST(all.c.committed.back().ends_with("small"));
 }
 
+BOOST_AUTO_TEST_CASE(
+  a_follower_that_lost_a_whole_window_catches_up_under_load) {
+  three all;
+  all.elect(1);
+  all.a.drops_commit_notices = true;
+  for (int i = 0; i < 200; ++i) {
+    all.a.propose("missed");
+    all.settle({1, 2});
+  }
+  for (int i = 0; i < 20; ++i) { // Each heartbeat finds a new commit index.
+    all.a.propose("later");
+    all.wait(50ms);
+  }
+  BOOST_TEST(all.c.committed.size() > 200U);
+}
+
 BOOST_AUTO_TEST_SUITE_END()

@@ -96,6 +96,8 @@ raft_callbacks replica::callbacks() {
   };
   made.send_append = [this](node_id to, std::span<const std::uint8_t> bytes,
                             raft_message_class is) {
+    if (drops_commit_notices && is == raft_message_class::commit_notice)
+      return;
     (delays_bulk && is == raft_message_class::bulk_append ? bulk : sent)
       .emplace_back(static_cast<std::uint64_t>(to),
                     std::vector<std::uint8_t>{bytes.begin(), bytes.end()});

@@ -55,6 +55,7 @@ public:
   /// While this is set, appends on the bulk channel wait in `bulk`.
   bool delays_bulk = false;
   decltype(sent) bulk;
+  bool drops_commit_notices = false;     ///< as a node does that serves a fleet
   std::vector<shard::log_index> indexes; ///< of proposals
   lines committed;
   lines lost;
