@@ -1,6 +1,7 @@
 #include "rules/sinks/catalog.hpp"
 
 #include "actors/routing/metadata/record_board.hpp"
+#include "base/comes_true.hpp"
 #include "base/features/archives.hpp"
 #include "base/features/oauth2.hpp"
 #include "devices/requests.hpp"
@@ -27,12 +28,10 @@ namespace {
 
 using outcome = actors::record_board::outcome;
 using std::chrono::milliseconds;
-using steady = std::chrono::steady_clock;
 
 constexpr auto any_revision = shard::put_record_command::any;
 /// Other nodes have heard of a record by then, unless they are behind.
 constexpr milliseconds reaches_others{100};
-constexpr milliseconds holds_within{10'000};
 constexpr milliseconds drains_within{3'000};
 /// A record also has to have room for the holds of two versions.
 constexpr std::size_t definition_bytes_max =
@@ -43,20 +42,6 @@ static_assert(schema_bytes_max < shard::shared_records::value_max);
 /// Changes are committed in groups of about this size. The filters of a group
 /// are announced in one record, which limits the size.
 constexpr std::size_t group_bytes = shard::shared_records::value_max / 4;
-
-/// @returns whether `done()` in time.
-template <class F>
-bool comes_true(milliseconds patience, const std::stop_token& stop, F&& done) {
-  const auto until = steady::now() + patience;
-  for (std::chrono::microseconds pause{200}; !done();
-       pause =
-         std::min<std::chrono::microseconds>(2 * pause, milliseconds{50})) {
-    if (stop.stop_requested() || steady::now() > until)
-      return false;
-    std::this_thread::sleep_for(pause);
-  }
-  return true;
-}
 
 refusal no_majority() {
   return {refusal::kind::no_majority,
@@ -111,7 +96,7 @@ void drain(drain_checks& open, const catalog& stored, node_port& port,
   for (const auto& x : open)
     if (has_archive(stored, x.first->before))
       port.notes()->request_flush(x.first->before.id);
-  comes_true(drains_within, stop, are_drained);
+  base::comes_true(drains_within, stop, are_drained);
 }
 
 /// New SQL or a deletion must not take a whole period of earlier messages with
@@ -412,8 +397,7 @@ bool catalog::hold_requests() {
 }
 
 void catalog::await_in_force() {
-  if (!comes_true(holds_within, stop_,
-                  [&] { return port_.holds_are_in_force(); }))
+  if (!port_.await_holds(stop_))
     throw no_majority();
   engine_.catch_up();
 }

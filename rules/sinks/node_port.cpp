@@ -12,6 +12,7 @@
 #include "actors/shards/reactor_calls.hpp"
 #include "actors/shards/shard_actor.hpp"
 #include "actors/shards/split/node_switch.hpp"
+#include "base/comes_true.hpp"
 #include "base/message_size.hpp"
 #include "devices/topics.hpp"
 #include "protocol/hash.hpp"
@@ -34,6 +35,7 @@ using std::chrono::seconds;
 constexpr seconds answer_within{5};
 /// For a commit. What is published again after that may be doubled.
 constexpr seconds commit_within{30};
+constexpr seconds holds_within{10};
 
 /// Runs `f(reactor&, shard_actor&)` where the shard is.
 template <class F>
@@ -500,10 +502,12 @@ node_port::put_records(std::vector<shard::put_record_command> writes,
   return pending.wait(node_.shared(), {board::patience + seconds{1}, stop});
 }
 
-bool node_port::holds_are_in_force() {
-  const auto status = actors::shard_queries{node_.shared()}.ask(
-    shard::shared_records::shard, actors::status_query{});
-  return status && !status->forwards_sink_holds;
+bool node_port::await_holds(const std::stop_token& stop) {
+  return base::comes_true(holds_within, stop, [this] {
+    const auto status = actors::shard_queries{node_.shared()}.ask(
+      shard::shared_records::shard, actors::status_query{});
+    return status && !status->forwards_sink_holds;
+  });
 }
 
 std::map<std::uint16_t, std::uint64_t> node_port::last_sequences() {

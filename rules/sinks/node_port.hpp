@@ -98,8 +98,9 @@ public:
   std::vector<actors::record_board::answer>
   put_records(std::vector<shard::put_record_command> writes,
               const std::stop_token& stop);
-  /// Whether each shard has committed the holds that records have led to.
-  bool holds_are_in_force();
+  /// Waits until each shard has committed the holds that records have led to.
+  /// @returns false if that takes more than a few seconds.
+  bool await_holds(const std::stop_token& stop);
   /// The sequence of the newest message of each shard that answers in time.
   std::map<std::uint16_t, std::uint64_t> last_sequences();
 

@@ -19,7 +19,6 @@ namespace {
 const std::string queue_record_prefix = "dead-letters/";
 
 constexpr std::chrono::seconds refresh_interval{1};
-constexpr std::chrono::seconds subscribe_timeout{5};
 constexpr std::int64_t skip_alarm_ms = 600'000;
 
 std::string why_full(std::uint64_t max_bytes) {
@@ -96,12 +95,8 @@ base::result<void> dead_letter_store::subscribe(const std::string& name,
         == actors::record_board::outcome::no_majority)
       return no_majority;
   }
-  const auto deadline = std::chrono::steady_clock::now() + subscribe_timeout;
-  while (!port_.holds_are_in_force()) {
-    if (stop.stop_requested() || std::chrono::steady_clock::now() > deadline)
-      return no_majority;
-    base::sleep_for(std::chrono::milliseconds{5}, stop);
-  }
+  if (!port_.await_holds(stop))
+    return no_majority;
   // The letters from before a restart count towards the limit.
   if (auto counted = count_added(queue, stop); !counted)
     return counted;

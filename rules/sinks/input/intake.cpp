@@ -48,6 +48,7 @@ void intake::set_rules(rule_view rules) {
   std::unique_lock lock(mutex_);
   const bool had_readers =
     !std::exchange(rules_, std::move(rules)).readers.empty();
+  are_readers_held_ = false;
   lock.unlock();
   if (has_readers && !had_readers)
     task_.wake();
@@ -56,6 +57,19 @@ void intake::set_rules(rule_view rules) {
 std::vector<std::string> intake::readers() const {
   const std::lock_guard lock(mutex_);
   return rules_.readers;
+}
+
+std::optional<std::vector<std::string>> intake::await_readers() {
+  std::unique_lock lock(mutex_);
+  auto rules = rules_.readers;
+  if (rules.empty() || std::exchange(are_readers_held_, true))
+    return rules;
+  lock.unlock();
+  if (port_.await_holds(stop_))
+    return rules;
+  lock.lock();
+  are_readers_held_ = false;
+  return std::nullopt;
 }
 
 bool intake::lacks_receiver(std::span<const std::string> rules) const {
@@ -205,19 +219,19 @@ void intake::remember(std::string notes) {
 
 bool intake::take(std::span<const connectors::arrival> all) {
   held_.release(stop_);
-  const auto rules = readers();
   is_known_there_ = is_known_there_ || !all.empty();
-  if (is_known_there_ && lacks_receiver(rules))
+  if (all.empty())
+    return may_go_on() && !(is_known_there_ && lacks_receiver(readers()));
+  const auto rules = await_readers();
+  if (!rules || lacks_receiver(*rules) || !may_go_on())
     return false;
-  if (all.empty() || !may_go_on())
-    return may_go_on();
   std::vector<shard_port::publication> made;
   std::vector<dead_letter> letters;
   std::size_t received = 0;
   std::int64_t oldest_ms = 0;
   for (const auto& x : all)
     if (!was_sent_from_here(x)) {
-      add(x, rules, made, letters);
+      add(x, *rules, made, letters);
       ++received;
       if (x.written_ms > 0 && (oldest_ms == 0 || x.written_ms < oldest_ms))
         oldest_ms = x.written_ms;

@@ -74,6 +74,9 @@ private:
   bool may_go_on() const;
   /// The rules that read the source now.
   std::vector<std::string> readers() const;
+  /// Likewise, once the shards keep messages for them, which is later than a
+  /// node learns of a rule. Nullopt: a shard has not done that in time.
+  std::optional<std::vector<std::string>> await_readers();
   /// Whether the source's messages would reach neither a topic nor a rule.
   bool lacks_receiver(std::span<const std::string> rules) const;
   void add(const connectors::arrival& what, std::span<const std::string> rules,
@@ -108,6 +111,7 @@ private:
   std::chrono::milliseconds retry_wait_{};
   mutable std::mutex mutex_; ///< guards all that follows but the thread
   rule_view rules_;
+  bool are_readers_held_ = false; ///< see `await_readers`
   std::optional<std::string> trouble_;
   std::string last_failure_;
   clock::time_point connected_at_{};

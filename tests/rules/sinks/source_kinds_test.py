@@ -67,6 +67,24 @@ class FromMqtt(source_suite.AnySource):
         return [x for x in self.broker.ask("alarms")
                 if x["name"].startswith(f"backlog_large:{receiver}")]
 
+    def test_a_source_waits_until_the_shards_keep_messages_for_its_new_rule(self) -> None:
+        """The shards get a rule's subscriptions one commit after a node has learnt of the rule."""
+        disk = self.start_with_disk()
+        door = self.device()
+        self.create_source(local={"topic": ""})
+        eventually(lambda: "create a rule" in (self.source.shown().get("status_reason") or ""),
+                   self.source.state)
+        for turn in range(8):
+            self.send(*numbered("early", 50))
+            disk.delay_syncs(20 * (turn % 2))
+            self.source.operator.expect(201, "POST", "/rules", {
+                "id": "r", "sql": f'SELECT payload FROM "$bridges/{self.source.id}"',
+                "actions": [{"function": "republish",
+                             "args": {"topic": f"{self.name}/a", "qos": 1}}]})
+            disk.heal()
+            self.assertEqual(numbered("early", 50), self.received(door))
+            self.source.operator.expect(204, "DELETE", "/rules/r")
+
     def test_room_for_one_message_does_not_release_all_held_ones(self) -> None:
         self.hold(35).report_free(545 * MEGABYTE)
 
