@@ -3,6 +3,7 @@
 #include "actors/backup/backup.capnp.h"
 #include "base/compression.hpp"
 #include "protocol/hash.hpp"
+#include "shard/devices/device_wire.hpp"
 #include "shard/wire_records.hpp"
 
 #include <utility>
@@ -12,10 +13,6 @@ namespace troupe::actors {
 namespace {
 
 constexpr std::size_t backup_spare_words = 16;
-
-capnp::Data::Reader as_backup_data(const std::string& bytes) {
-  return {reinterpret_cast<const capnp::byte*>(bytes.data()), bytes.size()};
-}
 
 } // namespace
 
@@ -50,7 +47,7 @@ std::string encode_backup_request(const backup_request& request) {
   root.setId(request.id);
   root.setCapture(request.capture);
   root.setFamily(request.family);
-  root.setFirstKey(as_backup_data(request.first_key));
+  root.setFirstKey(shard::as_data(request.first_key));
   return built.take();
 }
 
@@ -66,17 +63,17 @@ std::string encode_backup_reply(const backup_reply& reply) {
   auto root = built.initRoot<backup_wire::Reply>();
   root.setLife(static_cast<std::uint32_t>(reply.life));
   root.setId(reply.id);
-  root.setError(as_backup_data(reply.error));
+  root.setError(shard::as_data(reply.error));
   root.setBytes(reply.bytes);
   auto rows = root.initRows(shard::size_of(reply.rows));
   for (unsigned i = 0; i < rows.size(); ++i) {
-    rows[i].setKey(as_backup_data(reply.rows[i].key));
-    rows[i].setValue(as_backup_data(reply.rows[i].value));
+    rows[i].setKey(shard::as_data(reply.rows[i].key));
+    rows[i].setValue(shard::as_data(reply.rows[i].value));
   }
-  root.setNextKey(as_backup_data(reply.next_key));
+  root.setNextKey(shard::as_data(reply.next_key));
   root.setChecksum(reply.checksum);
   if (!reply.compressed_rows.empty())
-    root.setCompressedRows(as_backup_data(reply.compressed_rows));
+    root.setCompressedRows(shard::as_data(reply.compressed_rows));
   return built.take();
 }
 
@@ -94,7 +91,7 @@ backup_request decode_backup_request(std::span<const std::uint8_t> bytes) {
                             from.getId(),
                             from.getCapture(),
                             from.getFamily(),
-                            std::string{shard::chars_of(from.getFirstKey())}};
+                            shard::string_of(from.getFirstKey())};
     });
 }
 
@@ -108,11 +105,10 @@ backup_reply decode_backup_reply(std::span<const std::uint8_t> bytes) {
       reply.id = from.getId();
       reply.error = shard::chars_of(from.getError());
       reply.bytes = from.getBytes();
-      const auto rows = shard::checked(from.getRows(), in);
-      reply.rows.reserve(rows.size());
-      for (const auto row : rows)
-        reply.rows.push_back({std::string{shard::chars_of(row.getKey())},
-                              std::string{shard::chars_of(row.getValue())}});
+      reply.rows = shard::read_elements(from.getRows(), in, [](auto row) {
+        return backup_row{shard::string_of(row.getKey()),
+                          shard::string_of(row.getValue())};
+      });
       reply.next_key = shard::chars_of(from.getNextKey());
       reply.checksum = from.getChecksum();
       reply.compressed_rows = shard::chars_of(from.getCompressedRows());

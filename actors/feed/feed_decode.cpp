@@ -13,9 +13,8 @@ namespace troupe::actors {
 
 namespace {
 
-std::string feed_string(capnp::Data::Reader bytes) {
-  return std::string{shard::chars_of(bytes)};
-}
+using shard::read_elements;
+using shard::string_of;
 
 shard::node_life read_feed_life(std::uint32_t from) {
   const shard::node_life life{from};
@@ -35,7 +34,7 @@ claim_read read_early_claim(feed_wire::EarlyClaim::Reader from) {
   x.claim.who = shard::read(from.getWho());
   x.claim.user = shard::read(from.getUser());
   x.claim.arrival.order = shard::read(from.getOrder());
-  x.event_topic = feed_string(from.getEventTopic());
+  x.event_topic = string_of(from.getEventTopic());
   return x;
 }
 
@@ -50,23 +49,23 @@ feed_query read_query(feed_wire::Read::Reader from, const shard::source& in) {
   case feed_wire::Read::BACKLOG: {
     const auto at = from.getBacklog();
     shard::fetch_read x;
-    x.client_id = feed_string(at.getClientId());
+    x.client_id = string_of(at.getClientId());
     x.after = at.getAfter();
     x.limit = at.getLimit();
     x.only = shard::read_sequences(at.getOnly(), in);
     x.only_inspects = at.getOnlyInspects();
     x.separates_copies = at.getSeparatesCopies();
     x.mount_size = at.getMountSize();
-    x.share_name = feed_string(at.getShareName());
-    x.filter = feed_string(at.getFilter());
+    x.share_name = string_of(at.getShareName());
+    x.filter = string_of(at.getFilter());
     return x;
   }
   case feed_wire::Read::RETAINED: {
     const auto at = from.getRetained();
     shard::retained_read x;
-    x.filter = feed_string(at.getFilter());
+    x.filter = string_of(at.getFilter());
     x.token = at.getToken();
-    x.after = feed_string(at.getAfter());
+    x.after = string_of(at.getAfter());
     x.limit = at.getLimit();
     return x;
   }
@@ -97,7 +96,7 @@ retained_page_ptr read_retained_page(feed_wire::RetainedPage::Reader from,
   page->rows.reserve(rows.size());
   for (const auto row : rows)
     page->rows.push_back({shard::read_message_of(row, in), row.getSequence()});
-  page->next = feed_string(from.getNext());
+  page->next = string_of(from.getNext());
   return page;
 }
 
@@ -110,10 +109,8 @@ claim_granted_ptr read_grant(feed_wire::Grant::Reader from,
   grant->holds_applied = from.getHoldsApplied();
   if (from.hasRecord())
     grant->record = shard::read(from.getRecord(), in);
-  const auto former = shard::checked(from.getFormer(), in);
-  grant->former.reserve(former.size());
-  for (const auto one : former)
-    grant->former.push_back(shard::read(one));
+  grant->former = read_elements(from.getFormer(), in,
+                                [](auto one) { return shard::read(one); });
   return grant;
 }
 
@@ -169,7 +166,7 @@ client_event read_event(feed_wire::Event::Reader from,
     return group_taken{from.getGroupTaken()};
   case feed_wire::Event::EXCLUSIVE: {
     const auto at = from.getExclusive();
-    return exclusive_decided{at.getToken(), feed_string(at.getFilter()),
+    return exclusive_decided{at.getToken(), string_of(at.getFilter()),
                              at.getGranted()};
   }
   case feed_wire::Event::DEVICE_REPLY:
@@ -188,8 +185,8 @@ client_event read_event(feed_wire::Event::Reader from,
 group_message read_group_message(feed_wire::GroupMessage::Reader from,
                                  const shard::source& in) {
   group_message x;
-  x.share_name = feed_string(from.getShareName());
-  x.filter = feed_string(from.getFilter());
+  x.share_name = string_of(from.getShareName());
+  x.filter = string_of(from.getFilter());
   x.position = {from.getShard(), from.getSequence()};
   x.failures = from.getFailures();
   x.terms = {from.getMember(), from.getLimit(), from.getPressed(),
@@ -203,7 +200,7 @@ group_message read_group_message(feed_wire::GroupMessage::Reader from,
 }
 
 shard::shared_record read_metadata(feed_wire::MetadataRecord::Reader from) {
-  return {from.getRevision(), feed_string(from.getValue())};
+  return {from.getRevision(), string_of(from.getValue())};
 }
 
 metadata_snapshot
@@ -212,7 +209,7 @@ read_metadata_snapshot(feed_wire::MetadataSnapshot::Reader from,
   auto records = std::make_shared<shard::shared_records::table>();
   metadata_snapshot x{from.getIndex(), records};
   for (const auto one : shard::checked(from.getRecords(), in)) {
-    auto key = feed_string(one.getKey());
+    auto key = string_of(one.getKey());
     auto record = read_metadata(one);
     if (!shard::shared_records::is_packed(key))
       records->emplace(std::move(key), std::move(record));
@@ -230,7 +227,7 @@ metadata_change read_metadata_change(feed_wire::MetadataChange::Reader from) {
   metadata_change x;
   x.index = from.getIndex();
   x.number = from.getNumber();
-  x.key = feed_string(record.getKey());
+  x.key = string_of(record.getKey());
   if (record.getRevision() != 0)
     x.record = read_metadata(record);
   return x;
@@ -365,8 +362,8 @@ feed_item read_item(feed_wire::Item::Reader from, shard::node_life life,
   }
   case feed_wire::Item::LOST_CONNECTION: {
     const auto at = from.getLostConnection();
-    return lost_connection{at.getNode(), feed_string(at.getClientId()),
-                           feed_string(at.getUserName())};
+    return lost_connection{at.getNode(), string_of(at.getClientId()),
+                           string_of(at.getUserName())};
   }
   case feed_wire::Item::METADATA_CHANGE:
     return read_metadata_change(from.getMetadataChange());
@@ -389,15 +386,13 @@ feed_request decode_feed_request(std::span<const std::uint8_t> bytes) {
         x.attach = feed_attach{from.getIsFirst(), from.getRouteSeed()};
       x.position = from.getPosition();
       x.delivered = from.getDelivered();
-      const auto routes = shard::checked(from.getRoutes(), in);
-      x.routes.reserve(routes.size());
-      for (const auto one : routes)
-        x.routes.push_back({one.getRoute(), one.getAdds(), one.getQos0()});
+      x.routes = read_elements(from.getRoutes(), in, [](auto one) {
+        return route_change{one.getRoute(), one.getAdds(), one.getQos0()};
+      });
       x.routes_complete = from.getRoutesComplete();
-      const auto reads = shard::checked(from.getReads(), in);
-      x.reads.reserve(reads.size());
-      for (const auto one : reads)
-        x.reads.push_back({one.getId(), read_query(one, in)});
+      x.reads = read_elements(from.getReads(), in, [&](auto one) {
+        return feed_read{one.getId(), read_query(one, in)};
+      });
       x.wants_frame = from.getWantsFrame();
       x.round = from.getRound();
       x.time_us = from.getTimeUs();
@@ -452,10 +447,9 @@ feed_frame decode_feed_frame(std::span<const std::uint8_t> bytes,
       x.is_congested = from.getCongested();
       x.prefers_log = from.getPrefersLog();
       x.claim_share = from.getClaimShare();
-      const auto items = shard::checked(from.getItems(), in);
-      x.items.reserve(items.size());
-      for (const auto one : items)
-        x.items.push_back(read_item(one, x.life, in));
+      x.items = read_elements(from.getItems(), in, [&](auto one) {
+        return read_item(one, x.life, in);
+      });
       return x;
     });
 }

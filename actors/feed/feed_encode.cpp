@@ -12,11 +12,8 @@ namespace troupe::actors {
 
 namespace {
 
+using shard::as_data;
 using shard::size_of;
-
-capnp::Data::Reader feed_data(const std::string& bytes) {
-  return {reinterpret_cast<const capnp::byte*>(bytes.data()), bytes.size()};
-}
 
 struct query_writer {
   feed_wire::Read::Builder to;
@@ -34,27 +31,27 @@ struct query_writer {
                    x.claim.client_id);
     shard::write(at.initWho(), x.claim.who);
     shard::write(at.initUser(), *x.claim.user);
-    at.setEventTopic(feed_data(x.event_topic));
+    at.setEventTopic(as_data(x.event_topic));
     if (x.claim.arrival.order.is_known())
       shard::write(at.initOrder(), x.claim.arrival.order);
   }
   void operator()(const shard::fetch_read& x) {
     auto at = to.initBacklog();
-    at.setClientId(feed_data(x.client_id));
+    at.setClientId(as_data(x.client_id));
     at.setAfter(x.after);
     at.setLimit(x.limit);
     shard::write_sequences(x.only, [&](unsigned n) { return at.initOnly(n); });
-    at.setShareName(feed_data(x.share_name));
-    at.setFilter(feed_data(x.filter));
+    at.setShareName(as_data(x.share_name));
+    at.setFilter(as_data(x.filter));
     at.setOnlyInspects(x.only_inspects);
     at.setSeparatesCopies(x.separates_copies);
     at.setMountSize(static_cast<std::uint16_t>(x.mount_size));
   }
   void operator()(const shard::retained_read& x) {
     auto at = to.initRetained();
-    at.setFilter(feed_data(x.filter));
+    at.setFilter(as_data(x.filter));
     at.setToken(x.token);
-    at.setAfter(feed_data(x.after));
+    at.setAfter(as_data(x.after));
     at.setLimit(x.limit);
   }
 };
@@ -119,7 +116,7 @@ struct event_writer {
   void operator()(const exclusive_decided& x) {
     auto at = to.initExclusive();
     at.setToken(x.token);
-    at.setFilter(feed_data(x.filter));
+    at.setFilter(as_data(x.filter));
     at.setGranted(x.has_it);
   }
   void operator()(const fetched_page_ptr& page) {
@@ -143,7 +140,7 @@ struct event_writer {
       shard::write(rows[i].initMessage(), *page->rows[i].message, times);
       rows[i].setSequence(page->rows[i].sequence);
     }
-    at.setNext(feed_data(page->next));
+    at.setNext(as_data(page->next));
   }
   // The grants of the log are `session_grant`s.
   void operator()(const claim_granted_ptr& x) {
@@ -165,17 +162,17 @@ struct event_writer {
 void write_metadata(feed_wire::MetadataRecord::Builder to,
                     const std::string& key,
                     const shard::shared_record* record) {
-  to.setKey(feed_data(key));
+  to.setKey(as_data(key));
   if (record == nullptr)
     return;
   to.setRevision(record->revision);
-  to.setValue(feed_data(record->value));
+  to.setValue(as_data(record->value));
 }
 
 template <class Place>
 void write_group_place(feed_wire::GroupMessage::Builder to, const Place& x) {
-  to.setShareName(feed_data(x.share_name));
-  to.setFilter(feed_data(x.filter));
+  to.setShareName(as_data(x.share_name));
+  to.setFilter(as_data(x.filter));
   to.setShard(x.position.shard);
   to.setSequence(x.position.sequence);
 }
@@ -311,8 +308,8 @@ struct item_writer {
     for (const auto& record : *x.records)
       write_metadata(records[next++], record.first, &record.second);
     for (const auto& block : x.packed.blocks()) { // with the revision 0
-      records[next].setKey(feed_data(block->first_key));
-      records[next++].setValue(feed_data(block->bytes));
+      records[next].setKey(as_data(block->first_key));
+      records[next++].setValue(as_data(block->bytes));
     }
   }
   void operator()(const incarnation_seen& x) {
@@ -347,8 +344,8 @@ struct item_writer {
   void operator()(const lost_connection& x) {
     auto at = to.initLostConnection();
     at.setNode(x.node);
-    at.setClientId(feed_data(x.client_id));
-    at.setUserName(feed_data(x.user_name));
+    at.setClientId(as_data(x.client_id));
+    at.setUserName(as_data(x.user_name));
   }
   void operator()(const metadata_change& x) {
     auto at = to.initMetadataChange();

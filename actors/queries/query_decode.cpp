@@ -11,19 +11,9 @@ namespace troupe::actors {
 
 namespace {
 
-std::string query_string(capnp::Data::Reader bytes) {
-  return std::string{shard::chars_of(bytes)};
-}
-
-/// Returns `read_one(element)` for each element of a list.
-template <class List, class Read>
-auto read_each(List from, const shard::source& in, Read&& read_one) {
-  std::vector<decltype(read_one(from[0]))> all;
-  all.reserve(shard::checked(from, in).size());
-  for (const auto one : from)
-    all.push_back(read_one(one));
-  return all;
-}
+using shard::read_elements;
+using shard::read_strings;
+using shard::string_of;
 
 std::vector<std::uint32_t>
 read_numbers(capnp::List<std::uint32_t>::Reader from) {
@@ -40,15 +30,15 @@ read_delayed_position(query_wire::DelayedPosition::Reader from) {
 }
 
 shard::filter_name read_group_name(query_wire::GroupName::Reader from) {
-  return {query_string(from.getShareName()), query_string(from.getFilter())};
+  return {string_of(from.getShareName()), string_of(from.getFilter())};
 }
 
 subscription_selection read_selection(query_wire::Selection::Reader from) {
   subscription_selection wanted{
-    query_string(from.getTopic()),    query_string(from.getLike()),
-    query_string(from.getAfter()),    query_string(from.getBefore()),
-    query_string(from.getMatch()),    query_string(from.getWithin()),
-    query_string(from.getShareName())};
+    string_of(from.getTopic()),    string_of(from.getLike()),
+    string_of(from.getAfter()),    string_of(from.getBefore()),
+    string_of(from.getMatch()),    string_of(from.getWithin()),
+    string_of(from.getShareName())};
   if (from.getQos() >= 0)
     wanted.qos = static_cast<std::uint8_t>(from.getQos());
   return wanted;
@@ -57,29 +47,29 @@ subscription_selection read_selection(query_wire::Selection::Reader from) {
 filter_page read_filter_page(query_wire::Answer::Filters::Reader from,
                              const shard::source& in) {
   const auto read_row = [](query_wire::CountedFilter::Reader one) {
-    return filter_page::row{query_string(one.getFilter()), one.getHolders()};
+    return filter_page::row{string_of(one.getFilter()), one.getHolders()};
   };
-  return {read_each(from.getRows(), in, read_row),
-          query_string(from.getNext())};
+  return {read_elements(from.getRows(), in, read_row),
+          string_of(from.getNext())};
 }
 
 offline_session read_offline_session(query_wire::OfflineSession::Reader from,
                                      const shard::source& in) {
   offline_session session;
-  session.client_id = query_string(from.getClientId());
-  session.user_name = query_string(from.getUserName());
-  session.tenant = query_string(from.getTenant());
+  session.client_id = string_of(from.getClientId());
+  session.user_name = string_of(from.getUserName());
+  session.tenant = string_of(from.getTenant());
   session.expiry_interval = from.getExpiryInterval();
   if (from.getExpiresIn() >= 0)
     session.expires_in = std::chrono::seconds{
       std::min<std::int64_t>(from.getExpiresIn(), 0xFFFF'FFFF)};
-  session.subscriptions = read_each(
+  session.subscriptions = read_elements(
     from.getSubscriptions(), in,
     [](shard::wire::Subscription::Reader one) { return shard::read(one); });
   session.in_flight = from.getInFlight();
   session.cursors = shard::read(from.getCursors(), in);
   session.kept = from.getKept();
-  session.kept_messages = read_each(
+  session.kept_messages = read_elements(
     from.getKeptMessages(), in, [&](query_wire::OpenMessage::Reader one) {
       return open_message{shard::read_message_of(one, in),
                           shard::read_qos(one.getQos()),
@@ -102,8 +92,8 @@ session_answer read_session_answer(query_wire::Answer::Session::Reader from,
 delayed_page read_delayed_page(query_wire::Answer::Delayed::Reader from,
                                const shard::source& in) {
   delayed_page page;
-  page.rows =
-    read_each(from.getRows(), in, [&](query_wire::DelayedMessage::Reader one) {
+  page.rows = read_elements(
+    from.getRows(), in, [&](query_wire::DelayedMessage::Reader one) {
       return delayed_page::row{read_delayed_position(one.getAt()),
                                shard::read_message_of(one, in)};
     });
@@ -117,7 +107,7 @@ group_page read_group_page(query_wire::Answer::Groups::Reader from,
                            const shard::source& in) {
   group_page page;
   page.rows =
-    read_each(from.getRows(), in, [](query_wire::SharedGroup::Reader one) {
+    read_elements(from.getRows(), in, [](query_wire::SharedGroup::Reader one) {
       return group_summary{read_group_name(one.getName()),
                            one.getMembers(),
                            one.getDeclared(),
@@ -132,52 +122,49 @@ group_page read_group_page(query_wire::Answer::Groups::Reader from,
 }
 
 filter_backlog read_filter_backlog(query_wire::Backlog::Reader from) {
-  return {from.getShard(),
-          from.getFilter(),
-          query_string(from.getClientId()),
-          from.getMessages(),
-          from.getBytes(),
-          from.getRefused(),
-          query_string(from.getGroup())};
+  return {
+    from.getShard(),           from.getFilter(), string_of(from.getClientId()),
+    from.getMessages(),        from.getBytes(),  from.getRefused(),
+    string_of(from.getGroup())};
 }
 
 std::optional<std::string>
 read_device_value(query_wire::DeviceValue::Reader from) {
   if (!from.getExists())
     return std::nullopt;
-  return query_string(from.getValue());
+  return string_of(from.getValue());
 }
 
 device_row_page
 read_device_row_page(query_wire::Answer::DeviceRows::Reader from,
                      const shard::source& in) {
-  return {read_each(from.getRows(), in,
-                    [](shard::device_wire::Pair::Reader row) {
-                      return std::pair{query_string(row.getName()),
-                                       query_string(row.getValue())};
-                    }),
-          query_string(from.getNext())};
+  return {read_elements(from.getRows(), in,
+                        [](shard::device_wire::Pair::Reader row) {
+                          return std::pair{string_of(row.getName()),
+                                           string_of(row.getValue())};
+                        }),
+          string_of(from.getNext())};
 }
 
 device_status read_device_status(query_wire::Answer::DeviceStatus::Reader from,
                                  const shard::source& in) {
-  return {
-    shard::read_device_part(from.getCounts(), in),
-    read_each(from.getLost(), in,
-              [](shard::device_wire::NodeCount::Reader one) {
-                return devices::node_run{one.getGeneration(), one.getLife()};
-              }),
-    from.getClockLead(), from.getWallTime(), from.getJobChanges()};
+  return {shard::read_device_part(from.getCounts(), in),
+          read_elements(from.getLost(), in,
+                        [](shard::device_wire::NodeCount::Reader one) {
+                          return devices::node_run{one.getGeneration(),
+                                                   one.getLife()};
+                        }),
+          from.getClockLead(), from.getWallTime(), from.getJobChanges()};
 }
 
 answer_hold_page
 read_answer_hold_page(query_wire::Answer::AnswerHolds::Reader from,
                       const shard::source& in) {
-  return {read_each(from.getRows(), in,
-                    [&in](shard::device_wire::HeldFilter::Reader row) {
-                      return shard::read_device_part(row, in);
-                    }),
-          query_string(from.getNext())};
+  return {read_elements(from.getRows(), in,
+                        [&in](shard::device_wire::HeldFilter::Reader row) {
+                          return shard::read_device_part(row, in);
+                        }),
+          string_of(from.getNext())};
 }
 
 } // namespace
@@ -189,26 +176,25 @@ shard_query read_shard_query(query_wire::Query::Reader from,
     return status_query{};
   case query_wire::Query::SESSION: {
     const auto at = from.getSession();
-    return session_query{query_string(at.getClientId()), at.getWithMessages()};
+    return session_query{string_of(at.getClientId()), at.getWithMessages()};
   }
   case query_wire::Query::SESSIONS: {
     const auto at = from.getSessions();
-    return sessions_query{query_string(at.getAfter()),
-                          from.getLimit(),
-                          {query_string(at.getLikeClientId()),
-                           query_string(at.getLikeUserName()),
-                           read_each(at.getUserNames(), in, query_string),
-                           query_string(at.getTenant())},
-                          read_selection(at.getSubscriptions())};
+    return sessions_query{
+      string_of(at.getAfter()),
+      from.getLimit(),
+      {string_of(at.getLikeClientId()), string_of(at.getLikeUserName()),
+       read_strings(at.getUserNames(), in), string_of(at.getTenant())},
+      read_selection(at.getSubscriptions())};
   }
   case query_wire::Query::FILTERS:
-    return filters_query{query_string(from.getFilters()), from.getLimit()};
+    return filters_query{string_of(from.getFilters()), from.getLimit()};
   case query_wire::Query::USERS:
-    return users_query{read_each(from.getUsers(), in, query_string)};
+    return users_query{read_strings(from.getUsers(), in)};
   case query_wire::Query::DELAYED: {
     const auto at = from.getDelayed();
     return delayed_query{read_delayed_position(at.getFirst()), from.getLimit(),
-                         at.getWithPayloads(), query_string(at.getTopic())};
+                         at.getWithPayloads(), string_of(at.getTopic())};
   }
   case query_wire::Query::GROUPS:
     return groups_query{read_group_name(from.getGroups()), from.getLimit(),
@@ -216,12 +202,11 @@ shard_query read_shard_query(query_wire::Query::Reader from,
   case query_wire::Query::BACKLOGS:
     return backlogs_query{};
   case query_wire::Query::DEVICE_VALUES:
-    return device_values_query{
-      read_each(from.getDeviceValues(), in, query_string)};
+    return device_values_query{read_strings(from.getDeviceValues(), in)};
   case query_wire::Query::DEVICE_SCAN: {
     const auto at = from.getDeviceScan();
-    return device_scan_query{read_each(at.getPrefixes(), in, query_string),
-                             query_string(at.getAfter()), from.getLimit()};
+    return device_scan_query{read_strings(at.getPrefixes(), in),
+                             string_of(at.getAfter()), from.getLimit()};
   }
   case query_wire::Query::STREAM_READ:
     return shard::decode_stream_read_query(
@@ -234,7 +219,7 @@ shard_query read_shard_query(query_wire::Query::Reader from,
   case query_wire::Query::DEVICE_STATUS:
     return device_status_query{};
   case query_wire::Query::ANSWER_HOLDS:
-    return answer_holds_query{query_string(from.getAnswerHolds())};
+    return answer_holds_query{string_of(from.getAnswerHolds())};
   }
   throw shard::record_error{"a feed request has a query of an unknown kind"};
 }
@@ -243,7 +228,7 @@ shard_answer read_shard_answer(query_wire::Answer::Reader from,
                                const shard::source& in) {
   switch (from.which()) {
   case query_wire::Answer::FAILURE:
-    return query_failure{query_string(from.getFailure())};
+    return query_failure{string_of(from.getFailure())};
   case query_wire::Answer::STATUS: {
     const auto at = from.getStatus();
     return shard_status{at.getLastSequence(), at.getOfflineSessions(),
@@ -257,23 +242,23 @@ shard_answer read_shard_answer(query_wire::Answer::Reader from,
     const auto read_row = [&](query_wire::OfflineSession::Reader one) {
       return read_offline_session(one, in);
     };
-    return session_page{read_each(at.getRows(), in, read_row),
-                        query_string(at.getNext())};
+    return session_page{read_elements(at.getRows(), in, read_row),
+                        string_of(at.getNext())};
   }
   case query_wire::Answer::FILTERS:
     return read_filter_page(from.getFilters(), in);
   case query_wire::Answer::USERS:
-    return session_users{read_each(from.getUsers(), in, query_string)};
+    return session_users{read_strings(from.getUsers(), in)};
   case query_wire::Answer::DELAYED:
     return read_delayed_page(from.getDelayed(), in);
   case query_wire::Answer::GROUPS:
     return read_group_page(from.getGroups(), in);
   case query_wire::Answer::BACKLOGS:
     return largest_backlogs{
-      read_each(from.getBacklogs(), in, read_filter_backlog)};
+      read_elements(from.getBacklogs(), in, read_filter_backlog)};
   case query_wire::Answer::DEVICE_VALUES:
     return device_values{
-      read_each(from.getDeviceValues(), in, read_device_value)};
+      read_elements(from.getDeviceValues(), in, read_device_value)};
   case query_wire::Answer::DEVICE_ROWS:
     return read_device_row_page(from.getDeviceRows(), in);
   case query_wire::Answer::STREAM_PAGE:

@@ -7,15 +7,9 @@ namespace troupe::actors {
 
 namespace {
 
-capnp::Data::Reader query_data(const std::string& bytes) {
-  return {reinterpret_cast<const capnp::byte*>(bytes.data()), bytes.size()};
-}
-
-void write_part(capnp::List<capnp::Data>::Builder to,
-                const std::vector<std::string>& texts) {
-  for (unsigned i = 0; i < to.size(); ++i)
-    to.set(i, query_data(texts[i]));
-}
+using shard::as_data;
+using shard::size_of;
+using shard::write_strings;
 
 void write_part(capnp::List<std::uint32_t>::Builder to,
                 const std::vector<std::uint32_t>& numbers) {
@@ -31,19 +25,19 @@ void write_part(query_wire::DelayedPosition::Builder to,
 
 void write_part(query_wire::GroupName::Builder to,
                 const shard::filter_name& name) {
-  to.setShareName(query_data(name.share_name));
-  to.setFilter(query_data(name.filter));
+  to.setShareName(as_data(name.share_name));
+  to.setFilter(as_data(name.filter));
 }
 
 void write_part(query_wire::Selection::Builder to,
                 const subscription_selection& wanted) {
-  to.setTopic(query_data(wanted.topic));
-  to.setLike(query_data(wanted.like));
-  to.setAfter(query_data(wanted.after));
-  to.setBefore(query_data(wanted.before));
-  to.setMatch(query_data(wanted.match));
-  to.setWithin(query_data(wanted.within));
-  to.setShareName(query_data(wanted.share_name));
+  to.setTopic(as_data(wanted.topic));
+  to.setLike(as_data(wanted.like));
+  to.setAfter(as_data(wanted.after));
+  to.setBefore(as_data(wanted.before));
+  to.setMatch(as_data(wanted.match));
+  to.setWithin(as_data(wanted.within));
+  to.setShareName(as_data(wanted.share_name));
   if (wanted.qos)
     to.setQos(static_cast<std::int8_t>(*wanted.qos));
 }
@@ -51,22 +45,20 @@ void write_part(query_wire::Selection::Builder to,
 void write_session(query_wire::OfflineSession::Builder to,
                    const offline_session& session,
                    const shard::time_base& times) {
-  to.setClientId(query_data(session.client_id));
-  to.setUserName(query_data(session.user_name));
+  to.setClientId(as_data(session.client_id));
+  to.setUserName(as_data(session.user_name));
   if (!session.tenant.empty())
-    to.setTenant(query_data(session.tenant));
+    to.setTenant(as_data(session.tenant));
   to.setExpiryInterval(session.expiry_interval);
   if (session.expires_in)
     to.setExpiresIn(session.expires_in->count());
-  auto subscriptions =
-    to.initSubscriptions(shard::size_of(session.subscriptions));
+  auto subscriptions = to.initSubscriptions(size_of(session.subscriptions));
   for (unsigned i = 0; i < subscriptions.size(); ++i)
     shard::write(subscriptions[i], session.subscriptions[i]);
   to.setInFlight(session.in_flight);
-  shard::write(to.initCursors(shard::size_of(session.cursors)),
-               session.cursors);
+  shard::write(to.initCursors(size_of(session.cursors)), session.cursors);
   to.setKept(session.kept);
-  auto messages = to.initKeptMessages(shard::size_of(session.kept_messages));
+  auto messages = to.initKeptMessages(size_of(session.kept_messages));
   for (unsigned i = 0; i < messages.size(); ++i) {
     const auto& kept = session.kept_messages[i];
     shard::write(messages[i].initMessage(), *kept.what, times);
@@ -85,36 +77,35 @@ struct shard_query_writer {
   void operator()(const status_query&) { to.setStatus(); }
   void operator()(const session_query& query) {
     auto at = to.initSession();
-    at.setClientId(query_data(query.client_id));
+    at.setClientId(as_data(query.client_id));
     at.setWithMessages(query.with_messages);
   }
   void operator()(const sessions_query& query) {
     set_limit(query.limit);
     auto at = to.initSessions();
-    at.setAfter(query_data(query.after));
-    at.setLikeClientId(query_data(query.filter.like_client_id));
-    at.setLikeUserName(query_data(query.filter.like_user_name));
-    write_part(at.initUserNames(shard::size_of(query.filter.user_names)),
-               query.filter.user_names);
+    at.setAfter(as_data(query.after));
+    at.setLikeClientId(as_data(query.filter.like_client_id));
+    at.setLikeUserName(as_data(query.filter.like_user_name));
+    write_strings(at.initUserNames(size_of(query.filter.user_names)),
+                  query.filter.user_names);
     if (!query.filter.tenant.empty())
-      at.setTenant(query_data(query.filter.tenant));
+      at.setTenant(as_data(query.filter.tenant));
     if (!query.subscriptions.takes_all())
       write_part(at.initSubscriptions(), query.subscriptions);
   }
   void operator()(const filters_query& query) {
     set_limit(query.limit);
-    to.setFilters(query_data(query.after));
+    to.setFilters(as_data(query.after));
   }
   void operator()(const users_query& query) {
-    write_part(to.initUsers(shard::size_of(query.client_ids)),
-               query.client_ids);
+    write_strings(to.initUsers(size_of(query.client_ids)), query.client_ids);
   }
   void operator()(const delayed_query& query) {
     set_limit(query.limit);
     auto at = to.initDelayed();
     write_part(at.initFirst(), query.first);
     at.setWithPayloads(query.with_payloads);
-    at.setTopic(query_data(query.topic));
+    at.setTopic(as_data(query.topic));
   }
   void operator()(const groups_query& query) {
     set_limit(query.limit);
@@ -123,27 +114,27 @@ struct shard_query_writer {
   }
   void operator()(const backlogs_query&) { to.setBacklogs(); }
   void operator()(const device_values_query& query) {
-    write_part(to.initDeviceValues(shard::size_of(query.keys)), query.keys);
+    write_strings(to.initDeviceValues(size_of(query.keys)), query.keys);
   }
   void operator()(const device_scan_query& query) {
     to.setLimit(static_cast<std::uint32_t>(
       std::min(query.limit, page_limits::examined_rows)));
     auto at = to.initDeviceScan();
-    write_part(at.initPrefixes(shard::size_of(query.prefixes)), query.prefixes);
-    at.setAfter(query_data(query.after));
+    write_strings(at.initPrefixes(size_of(query.prefixes)), query.prefixes);
+    at.setAfter(as_data(query.after));
   }
   void operator()(const shard::stream_read_query& query) {
-    to.setStreamRead(query_data(shard::encode_stream_part(query)));
+    to.setStreamRead(as_data(shard::encode_stream_part(query)));
   }
   void operator()(const shard::audit_query& query) {
-    to.setAudit(query_data(shard::encode_audit_query(query)));
+    to.setAudit(as_data(shard::encode_audit_query(query)));
   }
   void operator()(const shard::stream_usage_query& query) {
-    to.setStreamUsage(query_data(shard::encode_stream_part(query)));
+    to.setStreamUsage(as_data(shard::encode_stream_part(query)));
   }
   void operator()(const device_status_query&) { to.setDeviceStatus(); }
   void operator()(const answer_holds_query& query) {
-    to.setAnswerHolds(query_data(query.after));
+    to.setAnswerHolds(as_data(query.after));
   }
 };
 
@@ -152,14 +143,14 @@ struct shard_answer_writer {
   const shard::time_base& times;
 
   void operator()(const query_failure& failure) {
-    to.setFailure(query_data(failure.message));
+    to.setFailure(as_data(failure.message));
   }
   void operator()(const shard_status& status) {
     auto at = to.initStatus();
     at.setLastSequence(status.last_sequence);
     at.setOfflineSessions(status.offline_sessions);
     at.setForwardsSinkHolds(status.forwards_sink_holds);
-    write_part(at.initClientNodes(shard::size_of(status.client_nodes)),
+    write_part(at.initClientNodes(size_of(status.client_nodes)),
                status.client_nodes);
   }
   void operator()(const session_answer& found) {
@@ -171,26 +162,26 @@ struct shard_answer_writer {
   }
   void operator()(const session_page& page) {
     auto at = to.initSessions();
-    auto rows = at.initRows(shard::size_of(page.rows));
+    auto rows = at.initRows(size_of(page.rows));
     for (unsigned i = 0; i < rows.size(); ++i)
       write_session(rows[i], page.rows[i], times);
-    at.setNext(query_data(page.next));
+    at.setNext(as_data(page.next));
   }
   void operator()(const filter_page& page) {
     auto at = to.initFilters();
-    auto rows = at.initRows(shard::size_of(page.rows));
+    auto rows = at.initRows(size_of(page.rows));
     for (unsigned i = 0; i < rows.size(); ++i) {
-      rows[i].setFilter(query_data(page.rows[i].filter));
+      rows[i].setFilter(as_data(page.rows[i].filter));
       rows[i].setHolders(page.rows[i].holders);
     }
-    at.setNext(query_data(page.next));
+    at.setNext(as_data(page.next));
   }
   void operator()(const session_users& users) {
-    write_part(to.initUsers(shard::size_of(users.names)), users.names);
+    write_strings(to.initUsers(size_of(users.names)), users.names);
   }
   void operator()(const delayed_page& page) {
     auto at = to.initDelayed();
-    auto rows = at.initRows(shard::size_of(page.rows));
+    auto rows = at.initRows(size_of(page.rows));
     for (unsigned i = 0; i < rows.size(); ++i) {
       write_part(rows[i].initAt(), page.rows[i].at);
       shard::write(rows[i].initMessage(), *page.rows[i].message, times);
@@ -201,7 +192,7 @@ struct shard_answer_writer {
   }
   void operator()(const group_page& page) {
     auto at = to.initGroups();
-    auto rows = at.initRows(shard::size_of(page.rows));
+    auto rows = at.initRows(size_of(page.rows));
     for (unsigned i = 0; i < rows.size(); ++i) {
       const auto& group = page.rows[i];
       write_part(rows[i].initName(), group.name);
@@ -216,49 +207,49 @@ struct shard_answer_writer {
       write_part(at.initNext(), *page.next);
   }
   void operator()(const largest_backlogs& backlogs) {
-    auto rows = to.initBacklogs(shard::size_of(backlogs.rows));
+    auto rows = to.initBacklogs(size_of(backlogs.rows));
     for (unsigned i = 0; i < rows.size(); ++i) {
       const auto& backlog = backlogs.rows[i];
       rows[i].setShard(backlog.shard);
       rows[i].setFilter(backlog.filter);
-      rows[i].setClientId(query_data(backlog.client_id));
+      rows[i].setClientId(as_data(backlog.client_id));
       rows[i].setMessages(backlog.messages);
       rows[i].setBytes(backlog.bytes);
       rows[i].setRefused(backlog.refused);
       if (!backlog.group.empty())
-        rows[i].setGroup(query_data(backlog.group));
+        rows[i].setGroup(as_data(backlog.group));
     }
   }
   void operator()(const device_values& found) {
-    auto values = to.initDeviceValues(shard::size_of(found.values));
+    auto values = to.initDeviceValues(size_of(found.values));
     for (unsigned i = 0; i < values.size(); ++i)
       if (const auto& value = found.values[i]) {
         values[i].setExists(true);
-        values[i].setValue(query_data(*value));
+        values[i].setValue(as_data(*value));
       }
   }
   void operator()(const device_row_page& page) {
     auto at = to.initDeviceRows();
-    auto rows = at.initRows(shard::size_of(page.rows));
+    auto rows = at.initRows(size_of(page.rows));
     for (unsigned i = 0; i < rows.size(); ++i) {
-      rows[i].setName(query_data(page.rows[i].first));
-      rows[i].setValue(query_data(page.rows[i].second));
+      rows[i].setName(as_data(page.rows[i].first));
+      rows[i].setValue(as_data(page.rows[i].second));
     }
-    at.setNext(query_data(page.next));
+    at.setNext(as_data(page.next));
   }
   void operator()(const shard::stream_page& page) {
-    to.setStreamPage(query_data(shard::encode_stream_part(page)));
+    to.setStreamPage(as_data(shard::encode_stream_part(page)));
   }
   void operator()(const shard::audit_answer& found) {
-    to.setAudit(query_data(shard::encode_audit_answer(found)));
+    to.setAudit(as_data(shard::encode_audit_answer(found)));
   }
   void operator()(const shard::stream_usages& found) {
-    to.setStreamUsages(query_data(shard::encode_stream_part(found)));
+    to.setStreamUsages(as_data(shard::encode_stream_part(found)));
   }
   void operator()(const device_status& status) {
     auto at = to.initDeviceStatus();
     shard::write_device_part(at.initCounts(), status.counts);
-    auto lost = at.initLost(shard::size_of(status.lost));
+    auto lost = at.initLost(size_of(status.lost));
     for (unsigned i = 0; i < lost.size(); ++i) {
       lost[i].setGeneration(status.lost[i].generation);
       lost[i].setLife(status.lost[i].life);
@@ -269,10 +260,10 @@ struct shard_answer_writer {
   }
   void operator()(const answer_hold_page& page) {
     auto at = to.initAnswerHolds();
-    auto rows = at.initRows(shard::size_of(page.rows));
+    auto rows = at.initRows(size_of(page.rows));
     for (unsigned i = 0; i < rows.size(); ++i)
       shard::write_device_part(rows[i], page.rows[i]);
-    at.setNext(query_data(page.next));
+    at.setNext(as_data(page.next));
   }
 };
 
@@ -296,17 +287,15 @@ void write_shard_totals(query_wire::Totals::Builder to,
   to.setOfflineSessions(totals.counts.offline_sessions);
   to.setStored(totals.counts.stored);
   if (!totals.full_filters.empty())
-    write_part(to.initFullFilters(shard::size_of(totals.full_filters)),
+    write_part(to.initFullFilters(size_of(totals.full_filters)),
                totals.full_filters);
   to.setHasEventGroup(totals.has_event_group);
   if (const auto& counts = totals.tenant_sessions; !counts.empty())
-    shard::write(to.initTenantSessions(static_cast<unsigned>(counts.size())),
-                 counts);
+    shard::write(to.initTenantSessions(size_of(counts)), counts);
   if (const auto& usage = totals.tenant_usage; !usage.empty())
-    shard::write(to.initTenantUsage(static_cast<unsigned>(usage.size())),
-                 usage);
+    shard::write(to.initTenantUsage(size_of(usage)), usage);
   if (const auto& full = totals.full_tenants; !full.empty())
-    shard::write(to.initTenantRooms(static_cast<unsigned>(full.size())), full);
+    shard::write(to.initTenantRooms(size_of(full)), full);
 }
 
 } // namespace troupe::actors
