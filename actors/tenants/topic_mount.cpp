@@ -1,8 +1,14 @@
 #include "actors/tenants/topic_mount.hpp"
 
 #include "devices/topics.hpp"
+#include "protocol/topic.hpp"
 
 namespace troupe::actors {
+
+std::string_view without_delay(std::string_view topic) noexcept {
+  const auto delayed = protocol::parse_delayed_topic(topic);
+  return delayed && delayed.value() ? delayed.value()->topic : topic;
+}
 
 std::string topic_mount::prepend(std::string_view topic) const {
   return std::string{prefix_}.append(topic);

@@ -16,6 +16,9 @@ inline constexpr std::size_t mounted_topic_max = 0xFFFF;
 /// the rules and the mountpoint are, and nobody outside may subscribe to it.
 inline constexpr std::string_view reply_topics = "$reply/";
 
+/// The topic behind a valid `$delayed/{seconds}/`, and else the whole topic.
+std::string_view without_delay(std::string_view topic) noexcept;
+
 /// The prefix of a client's topics, with its exceptions for `reply_topics` and
 /// `devices::things_prefix`. An empty prefix changes no topic.
 class topic_mount {

@@ -244,9 +244,7 @@ auth::decision client_access::may_publish(const client_view& client,
       how.is_request = true; // A client without the right gets a rejection.
       return auth::decision::allow;
     }
-    if (const auto delayed = protocol::parse_delayed_topic(topic);
-        delayed && delayed.value())
-      topic = delayed.value()->topic;
+    topic = without_delay(topic);
     is_for_device = concerns_devices(client, topic);
   }
   const bool is_delayed = topic.size() != in.topic.size();

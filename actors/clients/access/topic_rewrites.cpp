@@ -1,6 +1,7 @@
 #include "actors/clients/access/topic_rewrites.hpp"
 
 #include "actors/tenants/tenant_table.hpp"
+#include "actors/tenants/topic_mount.hpp"
 #include "auth/placeholders.hpp"
 #include "auth/tenant_name.hpp"
 #include "protocol/safe_text.hpp"
@@ -49,11 +50,6 @@ std::string quoted_topic(std::string_view text) {
 
 std::string_view first_level_of(std::string_view topic) {
   return topic.substr(0, topic.find('/'));
-}
-
-std::string_view without_delay(std::string_view topic) {
-  const auto delayed = protocol::parse_delayed_topic(topic);
-  return delayed && delayed.value() ? delayed.value()->topic : topic;
 }
 
 /// These topics have access checks or a syntax of their own.

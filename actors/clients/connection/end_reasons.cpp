@@ -64,6 +64,12 @@ std::string beyond(std::string_view what, std::uint64_t value,
          + std::string{setting} + " allows " + std::to_string(allowed);
 }
 
+std::string answer_word_of(reason_code answer) {
+  if (answer == reason_code::bad_user_name_or_password)
+    return "bad_username_or_password";
+  return answer == reason_code::success ? "success" : word_of(answer);
+}
+
 std::string wrong_frame(reason_code why, protocol::bytes_view in,
                         const listener_state& of) {
   if (why != reason_code::packet_too_large)

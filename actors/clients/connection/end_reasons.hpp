@@ -25,6 +25,8 @@ struct ending {
 
 /// The word of what a DISCONNECT says: `not_authorized`, `packet_too_large`.
 std::string word_of(protocol::reason_code why);
+/// Likewise for an answer to a request, as the events of EMQX have it.
+std::string answer_word_of(protocol::reason_code answer);
 
 /// What is wrong with the packet that `in` begins with.
 /// @param why  what `protocol::next_frame` answered.

@@ -29,9 +29,7 @@ start_for(const connection& client,
 std::string mounted_will_topic(const client_account& account,
                                const protocol::message& will,
                                device_publication device) {
-  const auto delayed = protocol::parse_delayed_topic(will.topic());
-  const auto topic =
-    delayed && delayed.value() ? delayed.value()->topic : will.topic();
+  const auto topic = without_delay(will.topic());
   return device.is_unmounted ? std::string{topic}
                              : account.mount.prepend(topic);
 }

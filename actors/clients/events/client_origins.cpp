@@ -62,10 +62,7 @@ std::string origin_of(client_reactor& on, const client_link& who, bool dup,
 message_ptr with_origin(client_reactor& on, const protocol::message& will,
                         const client_link& who, std::string_view tenant) {
   auto made = of_client(on, who);
-  auto topic = will.topic();
-  if (const auto delayed = protocol::parse_delayed_topic(topic);
-      delayed && delayed.value())
-    topic = delayed.value()->topic;
+  const auto topic = without_delay(will.topic());
   if (!tenant.empty() && topic.starts_with(devices::things_prefix))
     made.device_tenant = tenant;
   made.serial = 0; // nothing random in the log of a simulated node

@@ -33,12 +33,6 @@ std::int64_t wall_ms(client_reactor& on) {
   return on.shared().options.world.wall_ms();
 }
 
-std::string code_of(reason_code x) {
-  if (x == reason_code::bad_user_name_or_password)
-    return "bad_username_or_password";
-  return x == reason_code::success ? "success" : word_of(x);
-}
-
 json::object of_properties(protocol::user_properties_view all) {
   json::object by_name;
   json::array pairs;
@@ -186,7 +180,7 @@ void report_connected(client_reactor& on, const connection& who,
 void report_connack(client_reactor& on, const connection& who, const login& how,
                     reason_code answer) {
   auto facts = of_login(on, who, how);
-  facts["reason_code"] = code_of(answer);
+  facts["reason_code"] = answer_word_of(answer);
   report(on, rule_event::client_connack, facts);
 }
 
@@ -234,7 +228,7 @@ void report_authentication(client_reactor& on, const connection& who,
                            const login& how, reason_code answer) {
   const auto& as = how.account();
   auto facts = of_client(who);
-  facts["reason_code"] = code_of(answer);
+  facts["reason_code"] = answer_word_of(answer);
   facts["is_superuser"] = as.superuser;
   facts["is_anonymous"] =
     answer == reason_code::success && !as.by && !as.exchange;
@@ -284,7 +278,8 @@ void report_subscribe_request(client_reactor& on, const client_link& who,
   options["rap"] = static_cast<int>(asked.options.retain_as_published);
   options["rh"] = static_cast<int>(asked.options.handling);
   auto facts = of_filter_request(who, asked.filter, std::move(options));
-  facts["reason_code"] = code_of(is_granted ? reason_code::success : answer);
+  facts["reason_code"] =
+    answer_word_of(is_granted ? reason_code::success : answer);
   facts["is_new"] = is_new;
   report(on, rule_event::client_subscribe, facts);
 }

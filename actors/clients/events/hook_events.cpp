@@ -48,14 +48,9 @@ void copy_packet_properties(const protocol::frame& packet, std::size_t offset,
 
 void notify_connack(const client_link& client, const login& how,
                     protocol::reason_code answer) {
-  using protocol::reason_code;
   notify_about(client, hook_point::client_connack, [&](hook_request& request) {
     request.keep_alive = how.said().keep_alive;
-    if (answer == reason_code::bad_user_name_or_password)
-      request.text = "bad_username_or_password";
-    else
-      request.text =
-        answer == reason_code::success ? "success" : word_of(answer);
+    request.text = answer_word_of(answer);
   });
 }
 

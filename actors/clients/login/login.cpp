@@ -22,10 +22,6 @@ using protocol::reason_code;
 
 namespace {
 
-login::refusal no(reason_code why, std::string_view cause) {
-  return {why, std::string{cause}, std::string{cause}};
-}
-
 /// Of a login that was refused the client is told the same, whatever was wrong.
 std::string_view told_of(reason_code why, std::string_view cause) {
   switch (why) {
@@ -40,16 +36,6 @@ std::string_view told_of(reason_code why, std::string_view cause) {
 
 bool is_user_name(std::string_view text) {
   return text.size() <= 0xFFFF && protocol::is_valid_utf8(text);
-}
-
-/// `$delayed/{seconds}/`, which may be missing, and the topic behind it.
-std::pair<std::string_view, std::string_view>
-split_will(std::string_view topic) {
-  const auto delayed = protocol::parse_delayed_topic(topic);
-  const auto size =
-    delayed && delayed.value() ? delayed.value()->topic.size() : topic.size();
-  return {topic.substr(0, topic.size() - size),
-          topic.substr(topic.size() - size)};
 }
 
 /// @returns nullopt for `none`.
@@ -73,6 +59,14 @@ std::optional<std::string> part_of(const net::peer_certificate& from,
 }
 
 } // namespace
+
+login::refusal login::no(reason_code why, std::string_view cause) {
+  return {why, std::string{cause}, std::string{cause}};
+}
+
+login::refusal login::denied(std::string_view cause) {
+  return {reason_code::not_authorized, std::string{cause}, "not authorized"};
+}
 
 auth::identity login::identity(const login_surroundings& at) const {
   auth::identity x;
@@ -118,10 +112,8 @@ login::objection
 login::take_names_of_certificate(const login_surroundings& at) {
   const auto& options = at.listener.options();
   if (at.certificate == nullptr && options.needs_forwarded_certificate)
-    return refusal{reason_code::not_authorized,
-                   "the PROXY header names no verified certificate, and the "
-                   "listener has fail_if_no_peer_cert",
-                   "not authorized"};
+    return denied("the PROXY header names no verified certificate, and the "
+                  "listener has fail_if_no_peer_cert");
   if (at.certificate == nullptr)
     return std::nullopt;
   const auto fits = [](const std::string& name, std::size_t longest) {
@@ -258,10 +250,6 @@ login::step login::ask_authenticators(const protocol::connect_packet& in,
 
 login::objection login::take_account_of(const auth::account& who,
                                         const login_surroundings& at) {
-  const auto denied = [](std::string_view cause) {
-    constexpr auto why = reason_code::not_authorized;
-    return refusal{why, std::string{cause}, std::string{told_of(why, cause)}};
-  };
   if (who.expires_at_ms != 0 && who.expires_at_ms <= at.wall_ms)
     return denied("the login has expired");
   // The limits and rules of the other zone would not apply to the client.
@@ -286,10 +274,6 @@ login::objection login::take_account_of(const auth::account& who,
 login::objection login::check_names(const auth::account& who,
                                     const auth::authenticator* by,
                                     const login_surroundings& at) {
-  const auto denied = [](std::string_view cause) {
-    return refusal{reason_code::not_authorized, std::string{cause},
-                   "not authorized"};
-  };
   account_->has_unproved_name =
     who.has_unproved_name
     && (at.certificate == nullptr
@@ -450,9 +434,8 @@ login::step login::admit(const login_surroundings& at) {
                                              : step{std::move(*found)};
     }
     state_ = verifying{at.now};
-    return will_question{{auth::action::publish,
-                          split_will(will.topic()).second, will.qos(),
-                          will.retain(), true}};
+    return will_question{{auth::action::publish, without_delay(will.topic()),
+                          will.qos(), will.retain(), true}};
   }
   return claim_session(at);
 }
@@ -483,7 +466,9 @@ login::step login::will_decided(bool allowed, const login_surroundings& at,
   }
   if (!account_->mount.empty() && !is_unmounted) {
     auto& message = said_.will->message;
-    const auto [delay, behind] = split_will(message->topic());
+    const auto whole = message->topic();
+    const auto behind = without_delay(whole);
+    const auto delay = whole.substr(0, whole.size() - behind.size());
     const auto topic = std::string{delay} + account_->mount.prepend(behind);
     if (topic.size() > mounted_topic_max)
       return no(reason_code::topic_name_invalid,

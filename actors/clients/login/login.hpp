@@ -185,6 +185,10 @@ public:
   /// connects without its Will.
   step will_is_invalid(bool refuses, std::string_view why,
                        const login_surroundings& at);
+  /// A refusal whose cause the client is told.
+  static refusal no(protocol::reason_code why, std::string_view cause);
+  /// Not authorized, with a cause that only the log gets.
+  static refusal denied(std::string_view cause);
   /// An ACL source failed for the Will or for a resumed subscription.
   static refusal authorization_failed(auth::decision failure);
   /// A later CONNECT with the same Client Identifier claimed the session.

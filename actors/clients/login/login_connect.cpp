@@ -101,7 +101,7 @@ login::step login::malformed(const protocol::frame& in, reason_code why,
   const auto cause = wrong_with_connect(why);
   if (v5 || why == reason_code::unsupported_protocol_version
       || why == reason_code::client_identifier_not_valid)
-    return refusal{why, std::string{cause}, std::string{cause}};
+    return no(why, cause);
   return dismissal{std::string{cause}};
 }
 
@@ -152,9 +152,6 @@ void login::take(const protocol::connect_packet& in,
 login::objection login::check(const protocol::connect_packet& in,
                               const login_surroundings& at) const {
   const auto& rules = at.listener.mqtt();
-  const auto no = [](reason_code why, std::string_view cause) {
-    return refusal{why, std::string{cause}, std::string{cause}};
-  };
   constexpr auto oldest = static_cast<std::size_t>(protocol_version::mqtt_3_1);
   if (!at.listener.options().versions.at(static_cast<std::size_t>(in.version)
                                          - oldest))
@@ -193,9 +190,6 @@ login::objection login::check(const protocol::connect_packet& in,
 /// A Will is a publication, and meets what any other meets.
 login::objection login::check_will(const protocol::will_message& will,
                                    const mqtt_options& rules) const {
-  const auto no = [](reason_code why, std::string_view cause) {
-    return refusal{why, std::string{cause}, std::string{cause}};
-  };
   if (will.retain && !rules.retainer_enable
       && said_.version == protocol_version::mqtt_5_0) // [MQTT-3.2.2-13]
     return no(reason_code::retain_not_supported,

@@ -104,11 +104,6 @@ void post_to_login(client_reactor& on, client_ref who, F next) {
   });
 }
 
-login::refusal refusal_of_locked() {
-  const std::string text{locked_elsewhere};
-  return {reason_code::banned, text, text};
-}
-
 } // namespace
 
 void log_lock(client_reactor& on, auth::locked whom,
@@ -183,7 +178,7 @@ login_runner::progress login_runner::carry_out(login::step&& next) {
 
 login_runner::progress login_runner::carry_out(const login::challenge& x) {
   if (is_locked_elsewhere(here(), client_.identity()))
-    return refuse(refusal_of_locked());
+    return refuse(login::no(reason_code::banned, locked_elsewhere));
   client_.send_auth(reason_code::continue_authentication,
                     login_.account().exchange->method(), x.data);
   return awaits_packet{};
@@ -191,7 +186,7 @@ login_runner::progress login_runner::carry_out(const login::challenge& x) {
 
 login_runner::progress login_runner::carry_out(const login::inquiry& x) {
   if (x.who->password && is_locked_elsewhere(here(), client_.identity()))
-    return refuse(refusal_of_locked());
+    return refuse(login::no(reason_code::banned, locked_elsewhere));
   // Most are answered before this returns.
   struct exchange {
     std::optional<auth::chain_answer> early;

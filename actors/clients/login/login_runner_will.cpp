@@ -71,10 +71,7 @@ base::result<void> rewrite_will(const connection& client,
 std::optional<validation_refusal>
 check_will_payload(client_reactor& on, const client_link& who,
                    const protocol::message& will, const topic_mount* mount) {
-  auto topic = will.topic();
-  if (const auto delayed = protocol::parse_delayed_topic(topic);
-      delayed && delayed.value())
-    topic = delayed.value()->topic;
+  auto topic = without_delay(will.topic());
   std::string mounted;
   if (mount != nullptr && !mount->empty()) {
     mounted = mount->prepend(topic);

@@ -12,11 +12,6 @@ namespace troupe::actors {
 
 namespace {
 
-login::refusal tenant_refusal(std::string_view cause) {
-  return {protocol::reason_code::not_authorized, std::string{cause},
-          "not authorized"};
-}
-
 bool shows_retired_certificate(const auth::identity& who,
                                const tenant_table& tenants) {
   return who.tls != nullptr
@@ -95,17 +90,16 @@ login::objection login::join_tenant(const login_surroundings& at) {
   if (name.empty())
     name = of_listener;
   if (!name.empty() && !auth::is_namespace(name))
-    return tenant_refusal("the client's tenant is not valid: "
-                          + std::string{auth::tenant_name_help});
+    return denied("the client's tenant is not valid: "
+                  + std::string{auth::tenant_name_help});
   if (!of_listener.empty() && name != of_listener)
-    return tenant_refusal("the client belongs to the tenant " + name
-                          + ", but the listener is for the tenant "
-                          + of_listener);
+    return denied("the client belongs to the tenant " + name
+                  + ", but the listener is for the tenant " + of_listener);
   if (auth::is_tenant_name(name)) {
     auto found = at.tenants == nullptr ? nullptr : at.tenants->find(name);
     if (!found)
-      return tenant_refusal("the client's tenant " + name
-                            + " does not exist; see troupe ctl tenant create");
+      return denied("the client's tenant " + name
+                    + " does not exist; see troupe ctl tenant create");
     account_->membership = std::make_unique<tenant_member>(std::move(found));
     return std::nullopt;
   }
@@ -116,7 +110,7 @@ login::objection login::join_tenant(const login_surroundings& at) {
                              && !account_->exchange;
   if (!account_->is_head_office && (has_blank_tenant_ || is_unverified)
       && at.tenants != nullptr && at.tenants->has_tenants())
-    return tenant_refusal(
+    return denied(
       has_blank_tenant_
         ? "the back end's tns is empty or null; it has to name a tenant or "
           "@head-office"
@@ -128,11 +122,10 @@ login::objection login::join_tenant(const login_surroundings& at) {
     at.admission.ungranted().add(account_label(*account_, identity(at)),
                                  at.now);
     // The client has logged in, so it may learn the remedy.
-    return refusal{protocol::reason_code::not_authorized, std::string{cause},
-                   std::string{cause}};
+    return no(protocol::reason_code::not_authorized, cause);
   }
   if (!cause.empty())
-    return tenant_refusal(cause);
+    return denied(cause);
   return std::nullopt;
 }
 
