@@ -129,24 +129,20 @@ hop_report node::hops() {
 }
 
 node::waiting node::load() const {
-  std::array<std::int64_t, 6> all{};
   decltype(waiting::slowed) slowed{};
-  for (const auto& on : shared_->reactors) {
-    const auto& x = on->numbers();
-    all[0] += x.uncommitted_bytes.load();
-    all[1] += x.queued_bytes.load();
-    all[2] += x.unsent_bytes.load();
-    all[3] += x.blocked.load();
-    all[4] += x.overload_level.load();
-    all[5] += x.publishers_waiting.load();
+  for (const auto& on : shared_->reactors)
     for (std::size_t i = 0; i < slowed.size(); ++i)
-      slowed[i] += x.publishers_slowed[i].load();
-  }
-  const auto at = [&](std::size_t i) {
-    return static_cast<std::uint64_t>(std::max<std::int64_t>(0, all.at(i)));
+      slowed[i] += on->numbers().publishers_slowed[i].load();
+  const auto total = [this](std::atomic<std::int64_t> metrics::* gauge) {
+    return gauge_total(shared_->reactors, gauge);
   };
-  return {at(0), at(1), at(2), at(3), static_cast<overload_level>(at(4)),
-          at(5), slowed};
+  return {total(&metrics::uncommitted_bytes),
+          total(&metrics::queued_bytes),
+          total(&metrics::unsent_bytes),
+          total(&metrics::blocked),
+          static_cast<overload_level>(total(&metrics::overload_level)),
+          total(&metrics::publishers_waiting),
+          slowed};
 }
 
 std::vector<slow_subscriptions::entry> node::slow_subscribers() {

@@ -10,11 +10,7 @@ namespace troupe::actors {
 overload_rules::figures waiting_on(const client_shared& node,
                                    const overload_options& how) noexcept {
   const auto sum_of = [&](std::atomic<std::int64_t> metrics::* gauge) {
-    std::int64_t sum = 0;
-    for (const auto& x : node.reactors)
-      sum += (x->numbers().*gauge).load(std::memory_order_relaxed);
-    // Its parts are read at different moments.
-    return static_cast<std::uint64_t>(std::max<std::int64_t>(0, sum));
+    return gauge_total(node.reactors, gauge);
   };
   return {.uncommitted = sum_of(&metrics::uncommitted_bytes),
           .queued = charged_queue_bytes(

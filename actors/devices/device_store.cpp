@@ -55,6 +55,21 @@ read_device_rows(const device_row_reader& reader,
   return rows;
 }
 
+template <class Row>
+base::result<device_page<Row>> scan_device_rows(const device_row_reader& reader,
+                                                row_scan range) try {
+  auto found = reader.scan(std::move(range));
+  if (!found)
+    return found.error();
+  device_page<Row> page{{}, std::move(found->next)};
+  page.rows.reserve(found->rows.size());
+  for (const auto& row : found->rows)
+    page.rows.push_back(shard::decode_device_row<Row>(row.second));
+  return page;
+} catch (const shard::record_error& failure) {
+  return damaged_device_row(failure);
+}
+
 /// The address of one row for each device, whose name is the key's first part.
 template <class... Parts>
 std::vector<device_row_reader::address>
@@ -300,48 +315,35 @@ device_store::scan_devices(row_scan range) const try {
 }
 
 base::result<device_page<devices::roster_entry>>
-device_store::scan_rosters(row_scan range) const try {
-  auto found = device_row_reader{node_, options_}.scan(std::move(range));
-  if (!found)
-    return found.error();
-  device_page<devices::roster_entry> page{{}, std::move(found->next)};
-  page.rows.reserve(found->rows.size());
-  for (const auto& row : found->rows)
-    page.rows.push_back(
-      shard::decode_device_row<devices::roster_entry>(row.second));
-  return page;
-} catch (const shard::record_error& failure) {
-  return damaged_device_row(failure);
+device_store::scan_rosters(row_scan range) const {
+  return scan_device_rows<devices::roster_entry>({node_, options_},
+                                                 std::move(range));
 }
 
 base::result<device_page<devices::execution>>
 device_store::scan_executions(const devices::device& of, std::string after,
-                              std::size_t limit) const try {
+                              std::size_t limit) const {
   const auto number = shard_of(of.name);
   auto canceled = read_cancellations({node_, options_}, {number}, of.open_jobs);
   if (!canceled)
     return canceled.error();
-  auto found = device_row_reader{node_, options_}.scan(
+  auto page = scan_device_rows<devices::execution>(
+    {node_, options_},
     {{devices::row_prefix(devices::row_kind::execution, of.name)},
      std::move(after),
      limit,
      number});
-  if (!found)
-    return found.error();
-  device_page<devices::execution> page{{}, std::move(found->next)};
-  for (const auto& row : found->rows)
-    if (auto one = shard::decode_device_row<devices::execution>(row.second);
-        one.device_id == of.id)
-      page.rows.push_back(std::move(one));
-  for (auto& one : page.rows)
+  if (!page)
+    return page;
+  std::erase_if(page->rows,
+                [&of](const auto& one) { return one.device_id != of.id; });
+  for (auto& one : page->rows)
     devices::derive_status(one, (*canceled)[{number, one.job}]);
   return page;
-} catch (const shard::record_error& failure) {
-  return damaged_device_row(failure);
 }
 
 base::result<std::vector<devices::timeline_event>>
-device_store::read_timeline(const devices::device& of) const try {
+device_store::read_timeline(const devices::device& of) const {
   const auto& name = of.name;
   const auto open = find_open_executions(of);
   if (!open)
@@ -351,19 +353,16 @@ device_store::read_timeline(const devices::device& of) const try {
     .prefixes = {devices::row_prefix(devices::row_kind::timeline, name)},
     .shard = shard_of(name)};
   do {
-    auto found = device_row_reader{node_, options_}.scan(range);
+    auto found =
+      scan_device_rows<devices::timeline_event>({node_, options_}, range);
     if (!found)
       return found.error();
-    for (const auto& row : found->rows)
-      events.push_back(
-        shard::decode_device_row<devices::timeline_event>(row.second));
+    events.append_range(found->rows | std::views::as_rvalue);
     range.after = std::move(found->next);
   } while (!range.after.empty());
   for (const auto& one : *open)
     devices::add_derived_event(events, one.first);
   return events;
-} catch (const shard::record_error& failure) {
-  return damaged_device_row(failure);
 }
 
 // ---- counts ----------------------------------------------------------------

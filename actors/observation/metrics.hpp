@@ -408,7 +408,7 @@ struct metrics {
 struct counter_description {
   std::string_view dotted; ///< EMQX's form
   std::string_view help;
-  std::atomic<std::uint64_t> metrics::*member;
+  std::atomic<std::uint64_t> metrics::* member;
 };
 /// Every counter, in the order of declaration.
 inline constexpr auto counter_descriptions =
@@ -424,6 +424,16 @@ template <class T>
                                          T by = 1) noexcept {
   counter.store(counter.load(std::memory_order_relaxed) + by,
                 std::memory_order_relaxed);
+}
+
+/// The sum of a gauge of all reactors. Its parts are read at different moments,
+/// so a negative sum counts as 0.
+std::uint64_t gauge_total(const auto& reactors,
+                          std::atomic<std::int64_t> metrics::* gauge) noexcept {
+  std::int64_t sum = 0;
+  for (const auto& on : reactors)
+    sum += (on->numbers().*gauge).load(std::memory_order_relaxed);
+  return sum < 0 ? 0 : static_cast<std::uint64_t>(sum);
 }
 
 /// In traces: `queue_full`.

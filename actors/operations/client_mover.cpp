@@ -12,15 +12,7 @@ namespace troupe::actors {
 namespace {
 
 /// A node with more connections that wait for CONNACK cannot keep up.
-constexpr std::int64_t pending_logins_max = 2'000;
-
-std::int64_t sum_of(const shared_state& node,
-                    std::atomic<std::int64_t> metrics::* gauge) {
-  std::int64_t sum = 0;
-  for (const auto& each : node.reactors)
-    sum += (each->numbers().*gauge).load(std::memory_order_relaxed);
-  return sum;
-}
+constexpr std::uint64_t pending_logins_max = 2'000;
 
 /// Visits each slot at most once, beginning at `slot`, which is advanced.
 std::uint64_t redirect_clients(reactor& on, std::size_t& slot,
@@ -71,17 +63,15 @@ void client_mover::flush_releases() const {
 }
 
 std::uint64_t client_mover::clients() const {
-  return static_cast<std::uint64_t>(
-    std::max<std::int64_t>(0, sum_of(node_, &metrics::sessions)));
+  return gauge_total(node_.reactors, &metrics::sessions);
 }
 
 bool client_mover::overloaded() const {
   return node_.memory_high.load()
-         || sum_of(node_, &metrics::overload_level)
-              >= static_cast<std::int64_t>(overload_level::slowing)
-         || sum_of(node_, &metrics::connections)
-                - sum_of(node_, &metrics::sessions)
-              > pending_logins_max;
+         || gauge_total(node_.reactors, &metrics::overload_level)
+              >= static_cast<std::uint64_t>(overload_level::slowing)
+         || gauge_total(node_.reactors, &metrics::connections)
+              > clients() + pending_logins_max;
 }
 
 } // namespace troupe::actors

@@ -22,11 +22,8 @@ constexpr std::size_t searched_at_once = 2'048;
 std::optional<shard::client_ref> ask_for_owner(shared_state& of,
                                                const std::string& client_id) {
   constexpr std::chrono::milliseconds timeout{150};
-  std::int64_t sessions = 0;
-  for (const auto& on : of.reactors)
-    sessions += on->numbers().sessions.load();
-  if (std::cmp_less_equal(sessions, searched_at_once) || of.cut_off.load()
-      || of.layout.is_splitting())
+  if (gauge_total(of.reactors, &metrics::sessions) <= searched_at_once
+      || of.cut_off.load() || of.layout.is_splitting())
     return std::nullopt;
   const auto found = shard_queries{of, {freshness::recent, timeout}}.ask(
     shard::shard_of(client_id, of.shard_count()), session_query{client_id});

@@ -144,12 +144,8 @@ bool operations::client_query::takes(const client_info& x) const {
 
 std::optional<client_info> operations::client(const std::string& client_id) {
   std::optional<client_info> found;
-  if (const auto who = find_client(shared_, client_id))
-    run_on(shared_, who.reactor, [&](reactor& on) {
-      if (const auto* x = on.clients().connection_of(who);
-          x != nullptr && sees(x->tenant_name()))
-        found = x->describe();
-    });
+  with_client(of_, client_id, tenant_,
+              [&](connection& x, session&) { found = x.describe(); });
   return found;
 }
 
@@ -242,10 +238,7 @@ bool visit_identities(shared_state& node, std::chrono::milliseconds timeout,
 std::size_t operations::count_clients(const client_query& which) {
   if (!which.takes_all())
     return clients(which, static_cast<std::size_t>(-1), 0).passed;
-  std::int64_t all = 0;
-  for (const auto& x : shared_.reactors)
-    all += x->numbers().sessions.load();
-  return static_cast<std::size_t>(std::max<std::int64_t>(all, 0));
+  return gauge_total(shared_.reactors, &metrics::sessions);
 }
 
 } // namespace troupe::actors

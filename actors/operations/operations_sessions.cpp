@@ -63,12 +63,9 @@ operations::offline(const std::string& client_id, bool with_messages) {
 }
 
 base::result<std::uint64_t> operations::count_offline() {
+  if (!shared_.clustered()) // the gauges are current, and cost no query
+    return gauge_total(shared_.reactors, &metrics::offline_sessions);
   std::uint64_t sum = 0;
-  if (!shared_.clustered()) { // the gauges are current, and cost no query
-    for (const auto& on : shared_.reactors)
-      sum += static_cast<std::uint64_t>(on->numbers().offline_sessions.load());
-    return sum;
-  }
   const shard_queries queries{shared_, {freshness::current_or_isolated}};
   for (const auto& status : queries.ask_all(status_query{})) {
     if (!status)

@@ -32,6 +32,17 @@ std::string user_name_in(const shard::session_row* row) {
   return row != nullptr ? shard::qualified_name(row->user) : std::string{};
 }
 
+/// @param scan  has `needs_disk` and `finish`.
+template <class Scan>
+query_progress finish_scan(const replica_view& replica, Scan scan) {
+  if (!replica.has_disk || !scan.needs_disk())
+    return shard_answer{scan.finish(nullptr)};
+  return disk_lookup{[shared = std::make_shared<Scan>(std::move(scan))](
+                       const shard::shard_reader& disk) {
+    return shard_answer{shared->finish(&disk)};
+  }};
+}
+
 query_progress begin_one(const replica_view& replica, const status_query&) {
   const auto& state = replica.state;
   shard_status status{state.last_sequence(), state.offline_count()};
@@ -64,12 +75,7 @@ query_progress begin_one(const replica_view& replica,
                          const sessions_query& query) {
   if (replica.state.offline_count() == 0)
     return shard_answer{session_page{}};
-  auto scan = std::make_shared<session_scan>(replica.state, query, replica.now);
-  if (!replica.has_disk)
-    return shard_answer{scan->finish(nullptr)};
-  return disk_lookup{[scan](const shard::shard_reader& disk) {
-    return shard_answer{scan->finish(&disk)};
-  }};
+  return finish_scan(replica, session_scan{replica.state, query, replica.now});
 }
 
 query_progress begin_one(const replica_view& replica,
@@ -95,13 +101,8 @@ query_progress begin_one(const replica_view& replica,
 
 query_progress begin_one(const replica_view& replica,
                          const delayed_query& query) {
-  auto scan =
-    std::make_shared<delayed_scan>(replica.state, query, replica.times);
-  if (!replica.has_disk || !scan->needs_disk())
-    return shard_answer{scan->finish(nullptr)};
-  return disk_lookup{[scan](const shard::shard_reader& disk) {
-    return shard_answer{scan->finish(&disk)};
-  }};
+  return finish_scan(replica,
+                     delayed_scan{replica.state, query, replica.times});
 }
 
 query_progress begin_one(const replica_view& replica, const backlogs_query&) {
@@ -119,17 +120,6 @@ query_progress begin_one(const replica_view& replica, const backlogs_query&) {
                              pin.group});
   }
   return shard_answer{std::move(backlogs)};
-}
-
-/// @param scan  has `needs_disk` and `finish`.
-template <class Scan>
-query_progress finish_scan(const replica_view& replica, Scan scan) {
-  if (!replica.has_disk || !scan.needs_disk())
-    return shard_answer{scan.finish(nullptr)};
-  return disk_lookup{[shared = std::make_shared<Scan>(std::move(scan))](
-                       const shard::shard_reader& disk) {
-    return shard_answer{shared->finish(&disk)};
-  }};
 }
 
 query_progress begin_one(const replica_view& replica,

@@ -24,6 +24,7 @@ public:
   session_scan(const shard::shard_state_machine& state, sessions_query query,
                shard::time_point now);
 
+  static bool needs_disk() noexcept { return true; }
   /// Call it once, on any thread. @param disk  null if there is none.
   session_page finish(const shard::shard_reader* disk);
 
