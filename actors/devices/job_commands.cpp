@@ -3,6 +3,7 @@
 #include "actors/devices/device_shared.hpp"
 #include "base/parallel_loop.hpp"
 
+#include <algorithm>
 #include <iterator>
 
 namespace troupe::actors {
@@ -36,11 +37,9 @@ apply_in_rounds(const device_shared& node, const device_store& store,
                 const std::function<std::vector<job_command>()>& read_round) {
   const auto key = devices::job_record_key(subject.id);
   const auto is_current = [&] {
-    const auto found = node.records.revisions(key);
     return subject.revision == 0 // It is deleted, and has no record.
-           || std::find(found.begin(), found.end(),
-                        std::pair{key, subject.revision})
-                != found.end();
+           || std::ranges::contains(node.records.revisions(key),
+                                    std::pair{key, subject.revision});
   };
   std::vector<job_command> all;
   const auto keep = [&all](std::vector<job_command>&& some) {

@@ -16,8 +16,7 @@ void term_proof::begin_term(std::uint64_t term) {
 
 void term_proof::set_voters(std::span<const shard::node_id> nodes) {
   const auto is_listed = [&](std::uint32_t node) {
-    return std::find(nodes.begin(), nodes.end(), shard::node_id{node})
-           != nodes.end();
+    return std::ranges::contains(nodes, shard::node_id{node});
   };
   is_voter_ = is_listed(self_);
   std::erase_if(others_, [&](const voter& x) { return !is_listed(x.node); });
@@ -42,8 +41,7 @@ bool term_proof::is_voter(std::uint32_t node) const noexcept {
 }
 
 bool term_proof::is_distant(std::uint32_t node) const noexcept {
-  return std::find(distant_.begin(), distant_.end(), shard::node_id{node})
-         != distant_.end();
+  return std::ranges::contains(distant_, shard::node_id{node});
 }
 
 std::size_t term_proof::needed() const noexcept {
@@ -103,8 +101,7 @@ term_proof::take_voters_to_ask(std::span<const std::uint32_t> reachable) {
     }));
   for (auto& x : others_)
     if ((asks_all || expected < needed()) && !is_asked(x)
-        && std::find(reachable.begin(), reachable.end(), x.node)
-             != reachable.end()) {
+        && std::ranges::contains(reachable, x.node)) {
       x.asked = round_;
       nodes.push_back(x.node);
       expected += is_distant(x.node) ? 0U : 1U;

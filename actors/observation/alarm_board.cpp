@@ -1,5 +1,7 @@
 #include "actors/observation/alarm_board.hpp"
 
+#include <ranges>
+
 namespace troupe::actors {
 
 void alarm_board::listen(listener told) {
@@ -68,10 +70,7 @@ void alarm_board::forget(const alarm& ended) {
 
 std::vector<alarm> alarm_board::active() const {
   const std::lock_guard lock(mutex_);
-  std::vector<alarm> all;
-  for (const auto& [name, x] : active_)
-    all.push_back(x);
-  return all;
+  return active_ | std::views::values | std::ranges::to<std::vector>();
 }
 
 std::vector<alarm> alarm_board::history() const {

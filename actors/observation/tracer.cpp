@@ -1,12 +1,14 @@
 #include "actors/observation/tracer.hpp"
 
 #include "actors/observation/trace_event.hpp"
+#include "base/wall_time.hpp"
 
 #include <algorithm>
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
 #include <fstream>
+#include <ranges>
 
 namespace troupe::actors {
 
@@ -14,18 +16,12 @@ namespace {
 
 using clock = std::chrono::steady_clock;
 
-std::int64_t wall_ms() {
-  return std::chrono::duration_cast<std::chrono::milliseconds>(
-           std::chrono::system_clock::now().time_since_epoch())
-    .count();
-}
-
 /// Publishers that were told; who is beyond it is traced by its own lines
 /// only.
 constexpr std::size_t most_watched = 100'000;
 
 std::string lines_lost(std::uint64_t count) {
-  return trace_event{wall_ms(), "lines lost"}
+  return trace_event{base::wall_ms(), "lines lost"}
     .number("lines", static_cast<std::int64_t>(count))
     .text("cause", "the disk could not keep up with the trace")
     .take();
@@ -169,11 +165,8 @@ std::vector<tracer::info> tracer::list() {
         std::chrono::duration_cast<std::chrono::milliseconds>(x->ends
                                                               - clock::now())
           .count()};
-  std::vector<info> made;
-  made.reserve(all.size());
-  for (auto& [name, x] : all)
-    made.push_back(std::move(x));
-  return made;
+  return all | std::views::values | std::views::as_rvalue
+         | std::ranges::to<std::vector>();
 }
 
 bool tracer::read(std::string_view name, std::uint64_t offset, std::size_t most,
@@ -332,7 +325,7 @@ void tracer::end(std::size_t slot) {
     std::fwrite(rest.data(), 1, rest.size(), x->file);
     x->size += rest.size();
   }
-  const auto line = trace_event{wall_ms(), "trace ends"}
+  const auto line = trace_event{base::wall_ms(), "trace ends"}
                       .text("cause", x->why.empty() ? "the node stops" : x->why)
                       .take();
   std::fwrite(line.data(), 1, line.size(), x->file);

@@ -3,8 +3,8 @@
 #include "actors/shards/shared_state.hpp"
 
 #include <algorithm>
-#include <iterator>
 #include <map>
+#include <ranges>
 
 namespace troupe::actors {
 
@@ -34,19 +34,15 @@ find_groups(shared_state& node, const query_options& options, bool with_ages) {
         queries.ask(static_cast<std::uint16_t>(i),
                     groups_query{.first = *page->next, .with_ages = with_ages});
     }
-  std::vector<group_summary> groups;
-  groups.reserve(merged.size());
-  for (auto& entry : merged)
-    groups.push_back(std::move(entry.second));
-  return groups;
+  return merged | std::views::values | std::views::as_rvalue
+         | std::ranges::to<std::vector>();
 }
 
 backlog_list find_backlogs(shared_state& node, const query_options& options) {
   backlog_list list;
   for (auto& answer : shard_queries{node, options}.ask_all(backlogs_query{}))
     if (answer)
-      std::move(answer->rows.begin(), answer->rows.end(),
-                std::back_inserter(list.rows));
+      list.rows.append_range(answer->rows | std::views::as_rvalue);
     else if (!list.missing)
       list.missing = answer.error();
   std::stable_sort(

@@ -36,7 +36,6 @@ bool operations::disconnect(const std::string& client_id, bool discard) {
 
 operations::activity_found operations::look(std::size_t most) {
   activity_found found;
-  const auto now = [](reactor& on) { return on.now(); };
   std::vector<double> seconds(shared_.reactors.size(), 0);
   // By reactor, so that nobody waits for another one.
   std::vector<activity_found> parts(shared_.reactors.size());
@@ -45,10 +44,10 @@ operations::activity_found operations::look(std::size_t most) {
     auto& part = parts[on.index()];
     if (mine.sampled_at != std::chrono::steady_clock::time_point{}) {
       part.over = std::chrono::duration_cast<std::chrono::milliseconds>(
-        now(on) - mine.sampled_at);
+        on.now() - mine.sampled_at);
       seconds[on.index()] = std::chrono::duration<double>(part.over).count();
     }
-    mine.sampled_at = now(on);
+    mine.sampled_at = on.now();
     part.topics_are_lower_bounds = mine.topics.missed() != 0;
     for (auto& x : mine.topics.take(most))
       if (seconds[on.index()] > 0)
@@ -105,16 +104,10 @@ operations::activity_found operations::look(std::size_t most) {
   for (auto& part : parts) {
     found.over = std::max(found.over, part.over);
     found.topics_are_lower_bounds |= part.topics_are_lower_bounds;
-    for (const auto* list :
-         {&part.busiest, &part.largest, &part.longest, &part.slowest}) {
-      for (const auto& x : *list) {
-        const auto into = list == &part.busiest   ? &activity_found::busiest
-                          : list == &part.largest ? &activity_found::largest
-                          : list == &part.longest ? &activity_found::longest
-                                                  : &activity_found::slowest;
-        (found.*into).push_back(x);
-      }
-    }
+    found.busiest.append_range(part.busiest);
+    found.largest.append_range(part.largest);
+    found.longest.append_range(part.longest);
+    found.slowest.append_range(part.slowest);
     for (auto& x : part.topics) {
       auto& to = topics[x.name];
       to.name = x.name;

@@ -218,9 +218,7 @@ void outside_messages::carry_out(reactor& on,
     if (std::exchange(origin, x.origin) != x.origin)
       waits_in.clear();
     const auto shard = on.shard_of_topic(x.message->topic());
-    const bool behind =
-      !waits_in.empty()
-      && std::find(waits_in.begin(), waits_in.end(), shard) != waits_in.end();
+    const bool behind = std::ranges::contains(waits_in, shard);
     const auto said =
       publish_outside(on, std::move(x.message), x.delay_seconds, who, i,
                       behind || hooked.has_value(), x.is_request,

@@ -113,8 +113,7 @@ session_scan::match(const std::string& client_id,
   if (client_id.find(filter.like_client_id) == std::string::npos
       || user.find(filter.like_user_name) == std::string_view::npos
       || (!filter.user_names.empty()
-          && std::find(filter.user_names.begin(), filter.user_names.end(), user)
-               == filter.user_names.end()))
+          && !std::ranges::contains(filter.user_names, user)))
     return std::nullopt;
   auto found = summarize_session(client_id, *row, now_, query_.subscriptions);
   if (found.subscriptions.empty() && !query_.subscriptions.takes_all())

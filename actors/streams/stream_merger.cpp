@@ -3,6 +3,7 @@
 #include "shard/command.hpp"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 namespace troupe::actors {
@@ -73,11 +74,8 @@ std::uint64_t stream_merger::reached(const part& one) const noexcept {
 }
 
 std::vector<std::uint16_t> stream_merger::shards() const {
-  std::vector<std::uint16_t> all;
-  all.reserve(parts_.size());
-  for (const auto& one : parts_)
-    all.push_back(one.shard);
-  return all;
+  return parts_ | std::views::transform(&part::shard)
+         | std::ranges::to<std::vector>();
 }
 
 std::uint64_t stream_merger::horizon() const noexcept {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cassert>
+#include <ranges>
 
 namespace troupe::actors {
 
@@ -37,11 +38,7 @@ std::vector<std::string> refused_accounts::list(time_point now) {
   std::erase_if(refused_at_,
                 [now](const auto& one) { return now - one.second > memory; });
   is_empty_ = refused_at_.empty();
-  std::vector<std::string> names;
-  names.reserve(refused_at_.size());
-  for (const auto& one : refused_at_)
-    names.push_back(one.first);
-  return names;
+  return refused_at_ | std::views::keys | std::ranges::to<std::vector>();
 }
 
 } // namespace troupe::actors
