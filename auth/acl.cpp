@@ -30,6 +30,22 @@ void make_set(std::vector<std::string>& names) {
 
 } // namespace
 
+void append_rule(acl_rule rule, std::vector<acl_rule>& rules) {
+  if (rule.topics.empty() && !rule.all_topics)
+    return;
+  // `retain` restricts only publishes, but `acl` tests it for subscriptions
+  // too.
+  if (rule.retain && rule.subscribe) {
+    auto subscriptions = rule;
+    subscriptions.publish = false;
+    subscriptions.retain.reset();
+    rules.push_back(std::move(subscriptions));
+    rule.subscribe = false;
+  }
+  if (rule.publish || rule.subscribe)
+    rules.push_back(std::move(rule));
+}
+
 std::size_t acl::text_hash::operator()(std::string_view text) const noexcept {
   return protocol::hash64(text);
 }

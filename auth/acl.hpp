@@ -50,6 +50,9 @@ struct acl_rule {
   bool dollar_topics = false;
 };
 
+/// Appends a rule, unless it can match nothing.
+void append_rule(acl_rule rule, std::vector<acl_rule>& rules);
+
 /// The rules of one file. Immutable, thread-safe.
 ///
 /// The first rule that fits decides. An *allow* rule fits a subscription when a

@@ -18,14 +18,11 @@ bool may_be_condition(std::string_view name) {
      "comment",   "description", "note",       "remark",   "created",
      "createdat", "createdby",   "createtime", "updated",  "updatedat",
      "updatedby", "updatetime"});
-  const auto has = [](const auto& names, std::string_view one) {
-    return std::find(names.begin(), names.end(), one) != names.end();
-  };
-  if (has(of_request, name))
+  if (std::ranges::contains(of_request, name))
     return false;
   auto folded = base::lower_case(name);
   std::erase(folded, '_');
-  return !has(of_row, folded);
+  return !std::ranges::contains(of_row, folded);
 }
 
 } // namespace troupe::auth

@@ -52,8 +52,9 @@ public:
           key.source().begin,
           in_quotes(key.str())
             + " is unknown: an ACL file contains no_match and [[rule]] tables"
-            + (is_rule_key(key.str()) ? "; write this key below a line [[rule]]"
-                                      : ""));
+            + (std::ranges::contains(rule_keys, key.str())
+                 ? "; write this key below a line [[rule]]"
+                 : ""));
     }
   }
 
@@ -89,11 +90,6 @@ private:
     "user",           "client",     "address",      "user_pattern",
     "client_pattern", "user_regex", "client_regex", "listener",
     "topics",         "all_topics", "dollar_topics"};
-
-  static bool is_rule_key(std::string_view key) {
-    return std::find(rule_keys.begin(), rule_keys.end(), key)
-           != rule_keys.end();
-  }
 
   /// What people write who know another broker's files.
   static std::string meant(std::string_view key) {
@@ -191,7 +187,7 @@ private:
     else if (name == "qos")
       read_qos(node, rule);
     else if (name == "retain")
-      read_retain(node, rule);
+      read_flag(name, node, rule.retain);
     else if (name == "user")
       texts(name, node, rule.users);
     else if (name == "client")
@@ -236,14 +232,6 @@ private:
               + describe(node));
     rule.publish = !is("subscribe");
     rule.subscribe = !is("publish");
-  }
-
-  void read_retain(const toml::node& node, acl_rule& rule) {
-    if (const auto* const is = node.as_boolean())
-      rule.retain = is->get();
-    else
-      wrong(node.source().begin,
-            "retain must be true or false, not " + describe(node));
   }
 
   /// Calls `use` with each element, or with what is no list.
@@ -339,7 +327,7 @@ private:
                });
   }
 
-  void read_flag(std::string_view name, const toml::node& node, bool& into) {
+  void read_flag(std::string_view name, const toml::node& node, auto& into) {
     if (const auto* const flag = node.as_boolean())
       into = flag->get();
     else

@@ -154,17 +154,7 @@ read_rules rules_of_json(const json::array& from, rule_subject of,
         rule.clients = {who};
       rule.where = place_of_rule(of, who, number);
       made.as_written.push_back(written(topic, action, rule));
-      if (rule.retain && rule.subscribe) {
-        // RETAIN is about publications alone.
-        auto subscribes = rule;
-        subscribes.retain.reset();
-        subscribes.publish = false;
-        made.rules.push_back(std::move(subscribes));
-        rule.subscribe = false;
-        if (!rule.publish)
-          continue;
-      }
-      made.rules.push_back(std::move(rule));
+      append_rule(std::move(rule), made.rules);
     }
   } catch (const wrong_rule& why) {
     made.problem = "rule " + std::to_string(number) + ": " + why.text;

@@ -13,14 +13,6 @@ namespace {
 
 using outcome = authentication_answer::outcome;
 using guess = authentication_answer::guess;
-using protocol::reason_code;
-
-authentication_answer deny(reason_code reason, std::string_view cause) {
-  authentication_answer made;
-  made.reason = reason;
-  made.cause = cause;
-  return made;
-}
 
 /// One client's way along the chain.
 class run : public std::enable_shared_from_this<run> {
@@ -83,23 +75,18 @@ private:
     const auto is_hook = [](const auto& link) { return link->is_hook(); };
     const bool nameless = !what_->who.user_name && !what_->password;
     if (!nameless && !std::all_of(all_->begin(), all_->end(), is_hook)) {
-      auto unknown =
-        deny(reason_code::bad_user_name_or_password, "unknown user");
+      auto unknown = authentication_answer::wrong_password("unknown user");
       unknown.detail = ignored_;
       if (has_repeated_answer_ && !has_fresh_answer_)
         unknown.attempt = guess::repeated;
       return {std::move(unknown), nullptr};
     }
     if (!allow_anonymous_)
-      return {deny(reason_code::not_authorized, "anonymous is not allowed"),
+      return {authentication_answer::denied("anonymous is not allowed"),
               nullptr};
-    chain_answer made;
-    made.said.what = outcome::allow;
-    made.said.reason = reason_code::success;
-    made.said.cause = "anonymous";
-    if (what_->who.user_name)
-      made.said.who.user_name = *what_->who.user_name;
-    return made;
+    account who{what_->who.user_name.value_or("")};
+    return {authentication_answer::allowed(std::move(who), "anonymous"),
+            nullptr};
   }
 
   std::shared_ptr<const authentication_chain::list> all_;

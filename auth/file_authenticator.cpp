@@ -18,13 +18,8 @@ authentication_answer deny(reason_code reason, std::string_view cause) {
 
 authentication_answer allow(std::string_view name,
                             const user_table::record& as) {
-  authentication_answer made;
-  made.what = outcome::allow;
-  made.reason = reason_code::success;
-  made.cause = "password";
-  made.who = {std::string{name}, as.superuser, as.version,
-              std::string{as.tenant}};
-  return made;
+  return authentication_answer::allowed(
+    {std::string{name}, as.superuser, as.version, std::string{as.tenant}});
 }
 
 /// One round of a digest costs less than the way to the pool, whose queue would
@@ -57,14 +52,10 @@ struct file_authenticator::checker {
       decoy(fixed_decoy(from.decoy)) {}
 
   authentication_answer unknown() const {
-    auto made = deny(reason_code::bad_user_name_or_password, "unknown user");
+    auto made = authentication_answer::wrong_password("unknown user");
     if (options.unknown == unknown_user::ignore)
       made.what = outcome::ignore;
     return made;
-  }
-
-  static authentication_answer wrong() {
-    return deny(reason_code::bad_user_name_or_password, "wrong password");
   }
 
   bool remembers(std::string_view name, const user_table::record& as,
@@ -82,14 +73,14 @@ struct file_authenticator::checker {
       const auto found = table->find(name);
       if (!found || found->hash == "*") {
         (table->decoy() ? *table->decoy() : decoy).verify(password);
-        return found ? wrong() : unknown();
+        return found ? authentication_answer::wrong_password() : unknown();
       }
       const auto mark = cache.mark_of(name, found->version, password);
       // One before it in the queue may have had the same.
       if (!cache.has(mark)) {
         const auto hash = password_hash::parse_stored(found->hash);
         if (!hash || !hash.value().verify(password))
-          return wrong();
+          return authentication_answer::wrong_password();
         cache.add(mark);
       }
       if (users->version_of(name) == found->version)
@@ -122,9 +113,8 @@ void file_authenticator::authenticate(std::shared_ptr<const credentials> what,
   const auto table = checker_->users->now();
   const auto found = table->find(name);
   if (!what->password)
-    return then(found
-                  ? deny(reason_code::bad_user_name_or_password, "no password")
-                  : checker_->unknown());
+    return then(found ? authentication_answer::wrong_password("no password")
+                      : checker_->unknown());
   if (!found && has_successor_
       && checker_->options.unknown == unknown_user::ignore)
     return then(checker_->unknown());

@@ -3,6 +3,7 @@
 #include "auth/password_hash.hpp"
 
 #include <algorithm>
+#include <ranges>
 #include <vector>
 
 namespace troupe::auth {
@@ -18,13 +19,9 @@ constexpr std::size_t bcrypt_letters = 53; // 22 of the salt, 31 of the hash
 
 std::vector<std::string_view> split(std::string_view text, char at) {
   std::vector<std::string_view> parts;
-  for (;;) {
-    const auto end = text.find(at);
-    parts.push_back(text.substr(0, end));
-    if (end == std::string_view::npos)
-      return parts;
-    text.remove_prefix(end + 1);
-  }
+  for (const auto part : std::views::split(text, at))
+    parts.emplace_back(part);
+  return parts;
 }
 
 bool is_crypt_text(std::string_view text) noexcept {
@@ -82,9 +79,8 @@ public:
       needs_salt_(needs_salt) {}
 
   base::parsed<password_hash> run() {
-    problem_ = read();
-    if (!problem_.empty())
-      return std::unexpected{problem_};
+    if (auto problem = read(); !problem.empty())
+      return std::unexpected{std::move(problem)};
     return std::move(made_);
   }
 
@@ -272,7 +268,6 @@ private:
   std::vector<std::string_view> parts_;
   bool needs_salt_;
   password_hash made_;
-  std::string problem_;
 };
 
 base::parsed<password_hash> password_hash::parse(std::string_view text) {
@@ -335,35 +330,32 @@ std::string password_hash::text() const {
            + base::to_base64(hash_, form);
   };
   const auto rounds = std::to_string(rounds_);
-  const auto length_unless = [&](std::size_t digest_size) {
-    return hash_.size() == digest_size ? std::string{}
-                                       : ",l=" + std::to_string(hash_.size());
+  const std::string name{to_string(algorithm_)};
+  const auto pbkdf2_text = [&](std::size_t digest_size) {
+    return joined("$" + name + "$" + rounds
+                    + (hash_.size() == digest_size
+                         ? ""
+                         : ",l=" + std::to_string(hash_.size())),
+                  base::base64::adapted);
   };
-  const std::string_view place = salt_first_ ? "prefix" : "suffix";
   switch (algorithm_) {
   case hash_algorithm::argon2id:
     return joined("$argon2id$v=19$" + cost_text(), base::base64::unpadded);
   case hash_algorithm::pbkdf2_sha256:
-    return joined("$pbkdf2-sha256$" + rounds + length_unless(32),
-                  base::base64::adapted);
-  case hash_algorithm::pbkdf2_sha512:
-    return joined("$pbkdf2-sha512$" + rounds + length_unless(64),
-                  base::base64::adapted);
   case hash_algorithm::pbkdf2_sm3:
-    return joined("$pbkdf2-sm3$" + rounds + length_unless(32),
-                  base::base64::adapted);
+    return pbkdf2_text(32);
+  case hash_algorithm::pbkdf2_sha512:
+    return pbkdf2_text(64);
   case hash_algorithm::mosquitto_pbkdf2:
     return joined("$7$" + rounds, base::base64::padded);
   case hash_algorithm::mosquitto_sha512:
     return joined("$6", base::base64::padded);
   case hash_algorithm::salted_sha256:
-    return joined("$sha256$" + std::string{place}, base::base64::padded);
   case hash_algorithm::salted_sha512:
-    return joined("$sha512$" + std::string{place}, base::base64::padded);
   case hash_algorithm::salted_md5:
-    return joined("$md5$" + std::string{place}, base::base64::padded);
-  case hash_algorithm::salted_sha1:
-    return joined("$sha1$" + std::string{place}, base::base64::padded);
+  case hash_algorithm::salted_sha1: // "salted-sha1" is written as $sha1$.
+    return joined("$" + name.substr(7) + (salt_first_ ? "$prefix" : "$suffix"),
+                  base::base64::padded);
   case hash_algorithm::bcrypt:
   case hash_algorithm::sha512_crypt:
     break;

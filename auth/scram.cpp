@@ -235,10 +235,8 @@ public:
 
   std::string_view name() const noexcept override { return "SCRAM-SHA-256"; }
   std::unique_ptr<exchange> begin(const identity& from) const override {
-    std::optional<std::string> name;
-    if (from.user_name)
-      name = *from.user_name;
-    return std::make_unique<scram_exchange>(with_, std::move(name));
+    return std::make_unique<scram_exchange>(
+      with_, std::optional<std::string>{from.user_name});
   }
 
 private:

@@ -91,12 +91,8 @@ std::uint64_t tag_of(std::uint64_t hash) noexcept {
 }
 
 bool is_named(std::string_view escaped, std::string_view name) {
-  if (escaped == name && escaped.find('%') == escaped.npos)
-    return true;
-  if (escaped.find('%') == escaped.npos)
-    return false;
-  const auto meant = unescape_name(escaped);
-  return meant == name;
+  return escaped.contains('%') ? unescape_name(escaped) == name
+                               : escaped == name;
 }
 
 } // namespace

@@ -11,6 +11,7 @@
 
 #include <algorithm>
 #include <array>
+#include <ranges>
 #include <span>
 
 namespace troupe::auth::backends {
@@ -38,11 +39,8 @@ base::result<rule_filter> literal_filter(std::string_view text) {
     return bad_field("topic", "has no valid topic after eq");
   rule_filter filter;
   filter.literal = true;
-  for (std::size_t at = 0; at <= text.size();) {
-    const auto end = std::min(text.find('/', at), text.size());
-    filter.levels.emplace_back().text = text.substr(at, end - at);
-    at = end + 1;
-  }
+  for (const auto level : std::views::split(text, '/'))
+    filter.levels.emplace_back().text = std::string_view{level};
   return filter;
 }
 
@@ -142,8 +140,7 @@ const json::key_value_pair* unknown_condition(const json::object& fields) {
   for (const auto& member : fields)
     if (const std::string_view name = member.key();
         !member.value().is_null() && may_be_condition(name)
-        && std::find(known_conditions.begin(), known_conditions.end(), name)
-             == known_conditions.end())
+        && !std::ranges::contains(known_conditions, name))
       return &member;
   return nullptr;
 }
@@ -219,23 +216,6 @@ acl_rule unreadable_rule(const json::value& given, std::string where) {
     rule.all_topics = true;
   }
   return rule;
-}
-
-/// Appends a rule, unless it can match nothing.
-void append_rule(acl_rule rule, std::vector<acl_rule>& rules) {
-  if (rule.topics.empty() && !rule.all_topics)
-    return;
-  // `retain` restricts only publishes, but `acl` tests it for subscriptions
-  // too.
-  if (rule.retain && rule.subscribe) {
-    auto subscriptions = rule;
-    subscriptions.publish = false;
-    subscriptions.retain.reset();
-    rules.push_back(std::move(subscriptions));
-    rule.subscribe = false;
-  }
-  if (rule.publish || rule.subscribe)
-    rules.push_back(std::move(rule));
 }
 
 base::error too_many_topics() {

@@ -68,10 +68,11 @@ public:
 class backend {
 public:
   virtual ~backend() = default;
-  /// Fills in the templates. It runs on a reactor, so it does no I/O.
+  /// Fills in the templates, if any. It runs on a reactor, so it does no I/O.
   /// @throws std::exception  the values cannot be sent, which denies.
-  virtual std::vector<std::string>
-  render(const client_values& client) const = 0;
+  virtual std::vector<std::string> render(const client_values&) const {
+    return {};
+  }
   /// Whether `ask` verifies `query::password`. If so, a client without a
   /// password is ignored, and the back end is not asked.
   virtual bool checks_password() const noexcept { return false; }

@@ -50,11 +50,10 @@ std::vector<known_type> collect_types() {
   for (const auto& type : types) {
     std::vector<drivers::setting> settings;
     for (const auto& one : type.settings)
-      if (std::none_of(common_settings.begin(), common_settings.end(),
-                       [&](const auto& x) { return x.name == one.name; }))
+      if (!std::ranges::contains(common_settings, one.name,
+                                 &drivers::setting::name))
         settings.push_back(one);
-    settings.insert(settings.end(), common_settings.begin(),
-                    common_settings.end());
+    settings.append_range(common_settings);
     all.push_back({type, std::move(settings)});
   }
   return all;

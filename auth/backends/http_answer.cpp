@@ -1,11 +1,13 @@
 #include "auth/backends/http_answer.hpp"
 
 #include "auth/backends/login_fields.hpp"
+#include "auth/user_table.hpp"
 #include "base/ascii.hpp"
-#include "base/secrets.hpp"
 #include "net/drivers/failure.hpp"
 
 #include <boost/json/parse.hpp>
+
+#include <algorithm>
 
 namespace troupe::auth::backends {
 
@@ -15,19 +17,12 @@ namespace drivers = net::drivers;
 namespace {
 
 std::string form_decoded(std::string_view text) {
-  std::string decoded;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    if (text[i] != '%') {
-      decoded += text[i] == '+' ? ' ' : text[i];
-      continue;
-    }
-    const auto byte = base::from_hex(text.substr(i + 1, 2));
-    if (!byte || byte->size() != 1)
-      throw drivers::rejected("the answer is not a valid form");
-    decoded += *byte;
-    i += 2;
-  }
-  return decoded;
+  std::string spaced{text};
+  std::ranges::replace(spaced, '+', ' ');
+  auto decoded = unescape_name(spaced);
+  if (!decoded)
+    throw drivers::rejected("the answer is not a valid form");
+  return std::move(*decoded);
 }
 
 json::object form_fields(std::string_view body) {

@@ -202,8 +202,7 @@ public:
   std::vector<std::string> render(const client_values& client) const override {
     auto values = service_.main.requests.render(client);
     if (service_.superuser)
-      for (auto& value : service_.superuser->requests.render(client))
-        values.push_back(std::move(value));
+      values.append_range(service_.superuser->requests.render(client));
     return values;
   }
 
@@ -215,8 +214,7 @@ public:
   std::vector<std::string> secrets() const override {
     auto all = service_.main.options.secrets;
     if (service_.superuser)
-      for (const auto& secret : service_.superuser->options.secrets)
-        all.push_back(secret);
+      all.append_range(service_.superuser->options.secrets);
     return all;
   }
 

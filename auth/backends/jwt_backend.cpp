@@ -150,9 +150,6 @@ public:
   explicit signature_backend(std::shared_ptr<const jwt_key_store> store)
     : store_{std::move(store)} {}
 
-  std::vector<std::string> render(const client_values&) const override {
-    return {};
-  }
   std::unique_ptr<backend_connection>
   connect(const std::stop_token&) const override {
     return std::make_unique<signature_checker>(*store_);
@@ -187,9 +184,6 @@ struct jwt_backend final : backend {
     }
   }
 
-  std::vector<std::string> render(const client_values&) const override {
-    return {};
-  }
   std::unique_ptr<backend_connection>
   connect(const std::stop_token& stop) const override {
     if (jwks)

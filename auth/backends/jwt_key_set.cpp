@@ -34,9 +34,6 @@ public:
     request_ = requests.request_of(requests.render({nobody}));
   }
 
-  std::vector<std::string> render(const client_values&) const override {
-    return {};
-  }
   std::unique_ptr<backend_connection>
   connect(const std::stop_token&) const override {
     return std::make_unique<fetcher>(*this);

@@ -156,8 +156,7 @@ public:
     if (client_id_attribute_.empty())
       client_id_attribute_ = "clientIdOverride";
     attributes.push_back(client_id_attribute_);
-    for (auto& name : acl_.attributes())
-      attributes.push_back(std::move(name));
+    attributes.append_range(acl_.attributes());
     attributes.insert(attributes.end(),
                       {"username", "isEnabled", std::string{tenant_attribute},
                        superuser_attribute_});

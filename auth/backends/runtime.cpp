@@ -20,9 +20,6 @@ class unusable_backend final : public backend {
 public:
   explicit unusable_backend(std::string reason) : reason_{std::move(reason)} {}
 
-  std::vector<std::string> render(const client_values&) const override {
-    return {};
-  }
   std::unique_ptr<backend_connection>
   connect(const std::stop_token&) const override {
     throw drivers::misconfigured(reason_);
