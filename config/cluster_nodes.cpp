@@ -1,9 +1,9 @@
 #include "config/cluster_nodes.hpp"
 
+#include "base/secrets.hpp"
 #include "config/text.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <set>
 #include <sstream>
 
@@ -11,15 +11,10 @@ namespace troupe::config {
 
 namespace {
 
-template <class Number>
-std::optional<Number> whole_number(std::string_view text, Number low,
-                                   Number high) {
-  Number x{};
-  const auto* const end = text.data() + text.size();
-  const auto [to, error] = std::from_chars(text.data(), end, x);
-  return error == std::errc{} && to == end && x >= low && x <= high
-           ? std::optional{x}
-           : std::nullopt;
+std::optional<std::uint32_t>
+whole_number(std::string_view text, std::uint32_t low, std::uint32_t high) {
+  const auto x = base::to_number(text);
+  return x && *x >= low && *x <= high ? x : std::nullopt;
 }
 
 bool is_name(std::string_view text) {
@@ -148,10 +143,10 @@ std::optional<cluster_node> read_cluster_node(const std::string& text) {
     return std::nullopt;
   const auto colon = x.address.rfind(':');
   if (colon == std::string::npos || colon == 0
-      || !whole_number<std::uint16_t>(
-        std::string_view{x.address}.substr(colon + 1), 1, 65'535))
+      || !whole_number(std::string_view{x.address}.substr(colon + 1), 1,
+                       65'535))
     return std::nullopt;
-  const auto read = whole_number<std::uint32_t>(number, 1, most_cluster_nodes);
+  const auto read = whole_number(number, 1, most_cluster_nodes);
   x.number = read.value_or(0);
   return read ? std::optional{x} : std::nullopt;
 }
@@ -160,7 +155,7 @@ std::optional<std::uint32_t> number_in_name(std::string_view name) {
   const auto last = name.find_last_not_of("0123456789");
   const auto digits =
     name.substr(last == std::string_view::npos ? 0 : last + 1);
-  const auto x = whole_number<std::uint32_t>(digits, 0, most_cluster_nodes - 1);
+  const auto x = whole_number(digits, 0, most_cluster_nodes - 1);
   return x ? std::optional{*x + 1} : std::nullopt;
 }
 
@@ -219,8 +214,7 @@ cluster_problems(const settings& s) {
                                 : ", but an even number tolerates no more "
                                   "failures than one replica less")
             + ": choose 3, 5 or 7, or 0 for a replica on every storing node");
-  for (auto& [key, text] : discovery_problems(s))
-    found.emplace_back(std::move(key), std::move(text));
+  found.append_range(discovery_problems(s));
   std::vector<cluster_node> all;
   for (const auto& text : of.nodes.texts) {
     const auto x = read_cluster_node(text);
@@ -239,8 +233,7 @@ cluster_problems(const settings& s) {
     all.push_back(*x);
   }
   if (of.role == node_role::edge)
-    for (auto& [key, text] : edge_problems(s, all))
-      found.emplace_back(std::move(key), std::move(text));
+    found.append_range(edge_problems(s, all));
   else if (of.nodes.texts.empty() && of.discovery.empty())
     wrong("nodes", "is missing: name all nodes of the cluster, this one "
                    "included, such as [\"1 a 192.0.2.1:7883\", \"2 b "

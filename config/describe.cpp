@@ -130,8 +130,7 @@ std::vector<changed> diff(const settings& a, const settings& b) {
   std::vector<changed> all;
   const auto has = [](const settings& s, const setting& one,
                       const std::string& instance) {
-    const auto names = instances(s, one.section);
-    return std::ranges::find(names, instance) != names.end();
+    return std::ranges::contains(instances(s, one.section), instance);
   };
   // Of its keys those that say something: thirty defaults would hide the rest.
   const auto tells = [](const setting& one, const std::string& value) {
@@ -155,8 +154,7 @@ std::vector<changed> diff(const settings& a, const settings& b) {
       all.push_back(
         {full_key(one, instance), std::nullopt, shown(one, value), one.when});
   });
-  for (auto& one : definition_changes(a, b))
-    all.push_back(std::move(one));
+  all.append_range(definition_changes(a, b));
   return all;
 }
 

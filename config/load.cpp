@@ -9,6 +9,8 @@
 #include "config/text.hpp"
 #include "config/toml_reader.hpp"
 
+#include <boost/algorithm/string/replace.hpp>
+
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
@@ -25,30 +27,14 @@ constexpr std::size_t file_max = 1U << 20U; // bytes
 
 /// A key's parts in words of the environment: MQTT__MAX_INFLIGHT.
 std::string variable_name(std::string_view key) {
-  std::string name{prefix};
-  for (const char c : base::upper_case(key)) {
-    if (c == '.')
-      name += "__";
-    else
-      name += c;
-  }
-  return name;
+  return std::string{prefix}
+         + boost::algorithm::replace_all_copy(base::upper_case(key), ".", "__");
 }
 
 /// The reverse, without the prefix: mqtt.max_inflight.
 std::string key_of_variable(std::string_view name) {
-  std::string key;
-  name.remove_prefix(prefix.size());
-  while (!name.empty()) {
-    if (name.starts_with("__")) {
-      key += '.';
-      name.remove_prefix(2);
-      continue;
-    }
-    key += name.front();
-    name.remove_prefix(1);
-  }
-  return base::lower_case(key);
+  return boost::algorithm::replace_all_copy(
+    base::lower_case(name.substr(prefix.size())), "__", ".");
 }
 
 /// The start of a malformed `--set` argument. The rest may be a password.

@@ -64,6 +64,9 @@ private:
     return {from == origins_.end() ? "default" : from->second, key,
             std::move(text)};
   }
+  void refuse(const std::string& key, std::string text) {
+    problems_.push_back(about(key, std::move(text)));
+  }
   /// Key and address of everything that is opened; wrong ones are left out.
   [[nodiscard]] std::vector<std::pair<std::string, address>> opened() const;
 
@@ -131,13 +134,13 @@ void checker::anonymous_access() {
           warnings_.push_back(
             about(key, open + "anybody can connect (allow_anonymous = true)"));
         else if (!knows)
-          problems_.push_back(about(
-            key, open
+          refuse(key,
+                 open
                    + "no client could authenticate: configure users "
                      "(auth.users.file), "
                    + (proxy_key.empty() ? "bind to 127.0.0.1, " : "")
                    + "or set allow_anonymous = true; if only registered "
-                     "devices connect, set devices.sole_authenticator = true"));
+                     "devices connect, set devices.sole_authenticator = true");
       }
   });
 }
@@ -153,9 +156,8 @@ void checker::same_address() {
       const auto& b = all[j].second;
       if (a.port == 0 || a.port != b.port || host_of(a) != host_of(b))
         continue;
-      problems_.push_back(
-        about(all[i].first, print(a) + " is the address of " + all[j].first
-                              + " too: give one of them another port"));
+      refuse(all[i].first, print(a) + " is the address of " + all[j].first
+                             + " too: give one of them another port");
       break;
     }
   std::map<std::string, std::string> files;
@@ -165,9 +167,8 @@ void checker::same_address() {
       continue;
     const auto [first, is_new] = files.emplace(x.common.bind, key);
     if (!is_new)
-      problems_.push_back(about(key, x.common.bind + " is the file of "
-                                       + first->second
-                                       + " too: give one of them another"));
+      refuse(key, x.common.bind + " is the file of " + first->second
+                    + " too: give one of them another");
   }
 }
 
@@ -219,16 +220,15 @@ void checker::node_name() {
            || std::string_view{"._@-"}.find(c) != std::string_view::npos;
   };
   if (!is_wrong("node.name") && !std::ranges::all_of(s_.node.name, fits))
-    problems_.push_back(
-      about("node.name", quoted(s_.node.name)
-                           + " has other characters than letters, digits and "
-                             ". _ @ -"));
+    refuse("node.name", quoted(s_.node.name)
+                          + " has other characters than letters, digits and "
+                            ". _ @ -");
 }
 
 void checker::paths() {
   const auto check = [&](const char* key, const std::string& path) {
     if (path.find('\0') != std::string::npos)
-      problems_.push_back(about(key, "a path cannot contain zero bytes"));
+      refuse(key, "a path cannot contain zero bytes");
   };
   check("node.data_dir", s_.node.data_dir);
   check("storage.backup_dir", s_.storage.backup_dir);
@@ -239,9 +239,9 @@ void checker::paths() {
       && (!command.starts_with('/')
           || std::ranges::any_of(command,
                                  [](unsigned char c) { return c <= ' '; })))
-    problems_.push_back(about("storage.encryption_key_command",
-                              "must be the absolute path of a program, without "
-                              "spaces or arguments; put those into a script"));
+    refuse("storage.encryption_key_command",
+           "must be the absolute path of a program, without "
+           "spaces or arguments; put those into a script");
   check("log.file", s_.log.file);
   check("ctl.socket", s_.ctl.socket);
 }
@@ -254,33 +254,30 @@ void checker::socket_path() {
   if (is_wrong("node.data_dir") || is_wrong("ctl.socket"))
     return;
   if (!socket.starts_with('/') && dir.size() + 1 + socket.size() > longest)
-    problems_.push_back(
-      about("ctl.socket",
-            "below node.data_dir the path is longer than the 107 bytes of a "
-            "Unix socket: set an absolute path, such as "
-            "\"/run/troupe/troupe.sock\""));
+    refuse("ctl.socket",
+           "below node.data_dir the path is longer than the 107 bytes of a "
+           "Unix socket: set an absolute path, such as "
+           "\"/run/troupe/troupe.sock\"");
 }
 
 void checker::websocket(const std::string& section,
                         const config::websocket& of) {
   if (!of.path.starts_with('/') && of.path != "*")
-    problems_.push_back(
-      about(section + ".mqtt_path", "does not begin with a slash"));
+    refuse(section + ".mqtt_path", "does not begin with a slash");
   if (of.fail_if_no_subprotocol && of.subprotocols.texts.empty())
-    problems_.push_back(
-      about(section + ".supported_subprotocols",
-            "is empty, so no client could connect: name one, such as mqtt, or "
-            "set fail_if_no_subprotocol = false"));
+    refuse(section + ".supported_subprotocols",
+           "is empty, so no client could connect: name one, such as mqtt, or "
+           "set fail_if_no_subprotocol = false");
   origins(section + ".check_origins", of.allow_origins);
   // A name that no request can have would give clients the proxy's address.
   const auto check_header = [&](const char* key, const std::string& name) {
     if (name.find_first_not_of("-_0123456789abcdefghijklmnopqrstuvwxyz"
                                "ABCDEFGHIJKLMNOPQRSTUVWXYZ")
         != std::string::npos)
-      problems_.push_back(about(
+      refuse(
         section + key,
         config::quoted(name)
-          + " is not the name of a header: use only letters, digits, - and _"));
+          + " is not the name of a header: use only letters, digits, - and _");
   };
   check_header(".proxy_address_header", of.proxy_address_header);
   check_header(".proxy_port_header", of.proxy_port_header);
@@ -295,17 +292,17 @@ void checker::origins(const std::string& key, const text_list& list) {
       && std::none_of(one.begin(), one.end(),
                       [](char c) { return c >= 'A' && c <= 'Z'; });
     if (!is_origin)
-      problems_.push_back(about(
-        key, quoted(one)
+      refuse(key,
+             quoted(one)
                + " is not an origin as browsers send it: write the scheme, the "
                  "host and any non-default port in lower case, without a path, "
-                 "such as https://desk.example:8443"));
+                 "such as https://desk.example:8443");
   }
 }
 
 void checker::tls(const std::string& section, const ssl_options& of) {
   const auto wrong = [&](const char* name, const char* text) {
-    problems_.push_back(about(section + name, text));
+    refuse(section + name, text);
   };
   if (of.certfile.empty() && of.psk_file.empty())
     wrong(".certfile", "is missing: name the file with the server's "
@@ -346,10 +343,10 @@ void checker::client_certificates(const std::string& section,
   const bool verifies = of.verify == verify_mode::verify_peer;
   const auto needs_certificate = [&](const char* name) {
     if (!verifies && !forwarded)
-      problems_.push_back(about(
+      refuse(
         section + name,
         "needs clients' certificates: set verify = \"verify_peer\" for TLS, or "
-        "a listener's proxy_protocol = true if a load balancer ends TLS"));
+        "a listener's proxy_protocol = true if a load balancer ends TLS");
   };
   if (of.fail_if_no_peer_cert)
     needs_certificate(".fail_if_no_peer_cert");
@@ -360,9 +357,8 @@ void checker::client_certificates(const std::string& section,
       continue;
     needs_certificate(name);
     if (forwarded && !verifies && part != certificate_part::cn)
-      problems_.push_back(about(section + name,
-                                "has to be cn, because a PROXY header has only "
-                                "the common name of a certificate"));
+      refuse(section + name, "has to be cn, because a PROXY header has only "
+                             "the common name of a certificate");
   }
   if (of.peer_cert_as_clientid != certificate_part::disabled
       && !of.fail_if_no_peer_cert)
@@ -380,22 +376,21 @@ void checker::listeners() {
         continue;
       for (const auto& one : x.common.versions.texts)
         if (one != "3.1" && one != "3.1.1" && one != "5.0")
-          problems_.push_back(about(section + ".versions",
-                                    quoted(one) + " is not 3.1, 3.1.1 or 5.0"));
+          refuse(section + ".versions",
+                 quoted(one) + " is not 3.1, 3.1.1 or 5.0");
       if (!read_tcp_keepalive(x.common.keepalive))
-        problems_.push_back(about(
+        refuse(
           section + ".tcp_options.keepalive",
           quoted(x.common.keepalive)
             + " is neither none nor like 240,30,5: the idle seconds and the "
               "seconds between probes (1 to 32767), and the probes (1 to "
-              "127)"));
+              "127)");
       if (x.common.mountpoint.find_first_of("+#") != std::string::npos)
-        problems_.push_back(
-          about(section + ".mountpoint", "has a wildcard in it"));
+        refuse(section + ".mountpoint", "has a wildcard in it");
       if (!x.common.tenant.empty() && !base::is_namespace(x.common.tenant))
-        problems_.push_back(about(section + ".namespace",
-                                  quoted(x.common.tenant) + " is not valid: "
-                                    + std::string{base::tenant_name_help}));
+        refuse(section + ".namespace",
+               quoted(x.common.tenant)
+                 + " is not valid: " + std::string{base::tenant_name_help});
       const auto& mountpoint = x.common.mountpoint;
       if (mountpoint.find("${") != std::string::npos
           && !mountpoint.ends_with('/'))
@@ -417,9 +412,8 @@ void checker::listeners() {
         websocket(section + ".websocket", x.ws);
       if constexpr (kind == listener_kind::local)
         if (x.local.mode.find_first_not_of("01234567") != std::string::npos)
-          problems_.push_back(about(
-            section + ".unix_options.mode",
-            quoted(x.local.mode) + " is not an octal number such as 0660"));
+          refuse(section + ".unix_options.mode",
+                 quoted(x.local.mode) + " is not an octal number such as 0660");
     }
   });
 }
@@ -441,10 +435,9 @@ void checker::file_listener() {
     const auto& host = files.bind.host;
     if (files.enable && !is_wrong(key) && !is_wrong("devices.files.bind")
         && (host.empty() || host == "0.0.0.0" || host == "::"))
-      problems_.push_back(
-        about(key, "is missing, and devices.files.bind names no single "
-                   "address: set the URL under which devices reach the "
-                   "listener, such as http://firmware.example:18080"));
+      refuse(key, "is missing, and devices.files.bind names no single "
+                  "address: set the URL under which devices reach the "
+                  "listener, such as http://firmware.example:18080");
     else if (files.enable && s_.cluster.enable)
       warnings_.push_back(
         about(key, "is missing, so the URLs of files name a single node, and "
@@ -460,11 +453,10 @@ void checker::file_listener() {
     url.starts_with("http://") || url.starts_with("https://");
   const auto host_at = url.find("//") + 2;
   if (!is_plain || !has_scheme || host_at == url.size() || url[host_at] == '/')
-    problems_.push_back(
-      about(key, quoted(url)
-                   + " is not a URL such as https://firmware.example: it "
-                     "needs http:// or https:// and a host, and has only "
-                     "ASCII characters and no query"));
+    refuse(key, quoted(url)
+                  + " is not a URL such as https://firmware.example: it "
+                    "needs http:// or https:// and a host, and has only "
+                    "ASCII characters and no query");
 }
 
 void checker::topic_keys() {
@@ -473,7 +465,7 @@ void checker::topic_keys() {
   if (patterns.empty() || is_wrong(key))
     return;
   if (auto text = protocol::topic_keys::problem_of(patterns); !text.empty())
-    problems_.push_back(about(key, std::move(text)));
+    refuse(key, std::move(text));
   for (const auto& pattern : patterns)
     if (pattern.starts_with("spBv1.0/+/+"))
       warnings_.push_back(
@@ -486,13 +478,12 @@ void checker::deliveries() {
   const std::string key = "auto_subscribe.topics";
   const auto& entries = s_.auto_subscribe.topics.tables;
   if (entries.size() > auto_subscriptions_max)
-    problems_.push_back(
-      about(key, "has more than " + std::to_string(auto_subscriptions_max)
-                   + " entries: combine them with wildcards"));
+    refuse(key, "has more than " + std::to_string(auto_subscriptions_max)
+                  + " entries: combine them with wildcards");
   for (std::size_t i = 0; i < entries.size(); ++i)
     if (const auto entry = read_auto_subscription(entries[i]); !entry)
-      problems_.push_back(about(key, "entry " + std::to_string(i + 1) + ": "
-                                       + entry.error().message));
+      refuse(key,
+             "entry " + std::to_string(i + 1) + ": " + entry.error().message);
   if (s_.mqtt.offline_qos0 && !s_.mqtt.mqueue_store_qos0)
     warnings_.push_back(about(
       "mqtt.offline_qos0", "has no effect: set mqtt.mqueue_store_qos0 = true"));
@@ -503,18 +494,17 @@ void checker::cluster() {
       version != 0 && !is_wrong("cluster.max_version")
       && (version < base::oldest_cluster_version
           || version > base::newest_cluster_version))
-    problems_.push_back(
-      about("cluster.max_version",
-            "is " + std::to_string(version) + ", but this program supports "
-              + std::to_string(base::oldest_cluster_version) + " to "
-              + std::to_string(base::newest_cluster_version)
-              + ": choose one of these versions, or remove the setting"));
+    refuse("cluster.max_version",
+           "is " + std::to_string(version) + ", but this program supports "
+             + std::to_string(base::oldest_cluster_version) + " to "
+             + std::to_string(base::newest_cluster_version)
+             + ": choose one of these versions, or remove the setting");
   for (auto& [key, text] : cluster_problems(s_))
     if (!is_wrong(key))
-      problems_.push_back(about(key, std::move(text)));
+      refuse(key, std::move(text));
   auto lowered = s_;
   for (auto& [key, text] : lower_packet_sizes(lowered))
-    problems_.push_back(about(key, std::move(text)));
+    refuse(key, std::move(text));
 }
 
 } // namespace

@@ -341,81 +341,59 @@ void add_listeners(schema_data& all) {
   add_kind<listener_kind::local>(all);
 }
 
+/// Adds a section that is a member of `settings`.
+template <auto Member>
+void add_section(schema_data& into, std::string_view section,
+                 std::initializer_list<std::string_view> without = {}) {
+  add<std::remove_cvref_t<decltype(settings{}.*Member)>>(
+    into, section, [](auto& s, std::string_view) -> auto& { return s.*Member; },
+    without);
+}
+
 schema_data make_schema() {
-  using name = std::string_view;
   schema_data all;
-  add<settings::top_level>(all, "",
-                           [](auto& s, name) -> auto& { return s.root_keys; });
-  add<mqtt>(all, "mqtt", [](auto& s, name) -> auto& { return s.mqtt; });
-  add<retainer>(all, "retainer",
-                [](auto& s, name) -> auto& { return s.retainer; });
-  add<delayed>(all, "delayed",
-               [](auto& s, name) -> auto& { return s.delayed; });
-  add<auto_subscribe>(all, "auto_subscribe",
-                      [](auto& s, name) -> auto& { return s.auto_subscribe; });
-  add<rewrite>(all, "rewrite",
-               [](auto& s, name) -> auto& { return s.rewrite; });
-  add<sys_topics>(all, "sys_topics",
-                  [](auto& s, name) -> auto& { return s.sys_topics; });
+  add_section<&settings::root_keys>(all, "");
+  add_section<&settings::mqtt>(all, "mqtt");
+  add_section<&settings::retainer>(all, "retainer");
+  add_section<&settings::delayed>(all, "delayed");
+  add_section<&settings::auto_subscribe>(all, "auto_subscribe");
+  add_section<&settings::rewrite>(all, "rewrite");
+  add_section<&settings::sys_topics>(all, "sys_topics");
   add_listeners(all);
-  add<node>(all, "node", [](auto& s, name) -> auto& { return s.node; });
-  add<actors>(all, "actors", [](auto& s, name) -> auto& { return s.actors; });
-  add<shards>(all, "shards", [](auto& s, name) -> auto& { return s.shards; });
-  add<cluster>(all, "cluster",
-               [](auto& s, name) -> auto& { return s.cluster; });
-  add<durable>(all, "durable",
-               [](auto& s, name) -> auto& { return s.durable; });
-  add<durability>(all, "durability",
-                  [](auto& s, name) -> auto& { return s.durability; });
-  add<storage>(all, "storage",
-               [](auto& s, name) -> auto& { return s.storage; });
-  add<backup>(all, "backup", [](auto& s, name) -> auto& { return s.backup; });
-  add<backup_s3>(all, "backup.s3",
-                 [](auto& s, name) -> auto& { return s.backup_s3; });
-  add<move_link>(all, "move", [](auto& s, name) -> auto& { return s.move; });
-  add<auth>(all, "auth", [](auto& s, name) -> auto& { return s.auth; });
-  add<auth_users>(all, "auth.users",
-                  [](auto& s, name) -> auto& { return s.auth_users; });
-  add<auth_certificate>(all, "auth.certificate", [](auto& s, name) -> auto& {
-    return s.auth_certificate;
-  });
-  add<auth_guard>(all, "auth.guard",
-                  [](auto& s, name) -> auto& { return s.auth_guard; });
-  add<auth_acl>(all, "auth.acl",
-                [](auto& s, name) -> auto& { return s.auth_acl; });
-  add<auth_cache>(all, "auth.cache",
-                  [](auto& s, name) -> auto& { return s.auth_cache; });
-  add<authorization>(all, "authorization",
-                     [](auto& s, name) -> auto& { return s.authorization; });
-  add<flapping_detect>(all, "flapping_detect", [](auto& s, name) -> auto& {
-    return s.flapping_detect;
-  });
-  add<overload>(all, "overload",
-                [](auto& s, name) -> auto& { return s.overload; });
-  add<slow_subs>(all, "slow_subs",
-                 [](auto& s, name) -> auto& { return s.slow_subs; });
-  add<alarms>(all, "alarms", [](auto& s, name) -> auto& { return s.alarms; });
-  add<http>(all, "http", [](auto& s, name) -> auto& { return s.http; });
-  add<https>(all, "https", [](auto& s, name) -> auto& { return s.https; });
-  add<ssl_options>(all, "https.ssl_options",
-                   [](auto& s, name) -> auto& { return s.https_tls; },
-                   {"peer_cert_as_", "handshake_timeout"});
-  add<devices>(all, "devices",
-               [](auto& s, name) -> auto& { return s.devices; });
-  add<device_files>(all, "devices.files",
-                    [](auto& s, name) -> auto& { return s.device_files; });
-  add<device_renewal>(all, "devices.renewal",
-                      [](auto& s, name) -> auto& { return s.device_renewal; });
-  add<api_key>(all, "api_key",
-               [](auto& s, name) -> auto& { return s.api_key; });
-  add<log>(all, "log", [](auto& s, name) -> auto& { return s.log; });
-  add<ctl>(all, "ctl", [](auto& s, name) -> auto& { return s.ctl; });
-  add<dashboard>(all, "dashboard",
-                 [](auto& s, name) -> auto& { return s.dashboard; });
-  add<dashboard_ldap>(all, "dashboard.sso.ldap",
-                      [](auto& s, name) -> auto& { return s.dashboard_ldap; });
-  add<dashboard_oidc>(all, "dashboard.sso.oidc",
-                      [](auto& s, name) -> auto& { return s.dashboard_oidc; });
+  add_section<&settings::node>(all, "node");
+  add_section<&settings::actors>(all, "actors");
+  add_section<&settings::shards>(all, "shards");
+  add_section<&settings::cluster>(all, "cluster");
+  add_section<&settings::durable>(all, "durable");
+  add_section<&settings::durability>(all, "durability");
+  add_section<&settings::storage>(all, "storage");
+  add_section<&settings::backup>(all, "backup");
+  add_section<&settings::backup_s3>(all, "backup.s3");
+  add_section<&settings::move>(all, "move");
+  add_section<&settings::auth>(all, "auth");
+  add_section<&settings::auth_users>(all, "auth.users");
+  add_section<&settings::auth_certificate>(all, "auth.certificate");
+  add_section<&settings::auth_guard>(all, "auth.guard");
+  add_section<&settings::auth_acl>(all, "auth.acl");
+  add_section<&settings::auth_cache>(all, "auth.cache");
+  add_section<&settings::authorization>(all, "authorization");
+  add_section<&settings::flapping_detect>(all, "flapping_detect");
+  add_section<&settings::overload>(all, "overload");
+  add_section<&settings::slow_subs>(all, "slow_subs");
+  add_section<&settings::alarms>(all, "alarms");
+  add_section<&settings::http>(all, "http");
+  add_section<&settings::https>(all, "https");
+  add_section<&settings::https_tls>(all, "https.ssl_options",
+                                    {"peer_cert_as_", "handshake_timeout"});
+  add_section<&settings::devices>(all, "devices");
+  add_section<&settings::device_files>(all, "devices.files");
+  add_section<&settings::device_renewal>(all, "devices.renewal");
+  add_section<&settings::api_key>(all, "api_key");
+  add_section<&settings::log>(all, "log");
+  add_section<&settings::ctl>(all, "ctl");
+  add_section<&settings::dashboard>(all, "dashboard");
+  add_section<&settings::dashboard_ldap>(all, "dashboard.sso.ldap");
+  add_section<&settings::dashboard_oidc>(all, "dashboard.sso.oidc");
   set_locks(all.settings);
   return all;
 }

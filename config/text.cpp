@@ -8,6 +8,7 @@
 #include <charconv>
 #include <limits>
 #include <net/if.h>
+#include <ranges>
 
 namespace troupe::config {
 namespace {
@@ -192,15 +193,11 @@ text_list read_text_list(std::string_view text) {
     text.remove_prefix(1);
     text.remove_suffix(1);
   }
-  for (;;) {
-    const auto comma = text.find(',');
-    if (const auto one = base::trimmed(text.substr(0, comma), " ");
+  for (const auto part : std::views::split(text, ','))
+    if (const auto one = base::trimmed(std::string_view{part}, " ");
         !one.empty())
       made.texts.emplace_back(one);
-    if (comma == text.npos)
-      return made;
-    text.remove_prefix(comma + 1);
-  }
+  return made;
 }
 
 std::string print(const table_list& value) {
