@@ -3,6 +3,7 @@
 #include "cluster/links/link.capnp.h"
 #include "protocol/safe_text.hpp"
 
+#include <boost/endian/conversion.hpp>
 #include <capnp/message.h>
 #include <kj/exception.h>
 
@@ -17,13 +18,6 @@ namespace {
 constexpr std::size_t word_bytes = sizeof(capnp::word);
 constexpr std::uint64_t magic = 0x6b6e'696c'6570'7274; // "trpelink"
 constexpr std::size_t ending_text_max = 1'000;
-
-std::uint32_t read_u32(const std::uint8_t* from) {
-  std::uint32_t x = 0;
-  for (unsigned i = 0; i < 4; ++i)
-    x |= std::uint32_t{from[i]} << 8 * i;
-  return x;
-}
 
 /// Builds a frame where it stays, behind its header at the end of `to`.
 class frame_builder final : public capnp::MessageBuilder {
@@ -268,7 +262,7 @@ std::optional<std::size_t> frame_size(bytes_view in) {
       throw frame_error{"a frame has an invalid header"};
   if (in.size() < frame_header)
     return std::nullopt;
-  const auto words = read_u32(in.data() + 4);
+  const auto words = boost::endian::load_little_u32(in.data() + 4);
   if (words == 0)
     throw frame_error{"a frame is empty"};
   return frame_header + std::size_t{words} * word_bytes;

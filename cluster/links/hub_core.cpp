@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <ranges>
 
 namespace troupe::cluster::links {
 
@@ -71,6 +72,11 @@ void hub_core::start() {
   tick();
 }
 
+std::vector<std::shared_ptr<connection>> hub_core::all_connections() const {
+  return {std::from_range, connections_ | std::views::values
+                             | std::views::transform(&entry::its)};
+}
+
 void hub_core::stop() {
   stopping_ = true;
   boost::system::error_code ignored;
@@ -82,11 +88,7 @@ void hub_core::stop() {
       if (one.dialing)
         one.dialing->cancel();
     }
-  std::vector<std::shared_ptr<connection>> all;
-  all.reserve(connections_.size());
-  for (const auto& [x, its] : connections_)
-    all.push_back(its.its);
-  for (const auto& x : all)
+  for (const auto& x : all_connections())
     x->end(cause::stopped, who(options_.own) + " stops");
   if (connections_.empty())
     io_.stop();
@@ -94,11 +96,7 @@ void hub_core::stop() {
 
 void hub_core::use(std::shared_ptr<const node_tls> tls) {
   tls_ = std::move(tls);
-  std::vector<std::shared_ptr<connection>> all;
-  all.reserve(connections_.size());
-  for (const auto& [x, its] : connections_)
-    all.push_back(its.its);
-  for (const auto& x : all)
+  for (const auto& x : all_connections())
     if (const auto& theirs = x->link().peer(); theirs && !x->link().has_ended())
       if (const auto refused = distrust(*x, *theirs))
         x->end(refused->why, refused->text);
@@ -176,11 +174,7 @@ hub_core::entry& hub_core::begin(tcp::socket socket,
 
 void hub_core::tick() {
   const auto now = std::chrono::steady_clock::now();
-  std::vector<std::shared_ptr<connection>> all;
-  all.reserve(connections_.size());
-  for (const auto& [x, its] : connections_)
-    all.push_back(its.its);
-  for (const auto& x : all)
+  for (const auto& x : all_connections())
     x->tick(now);
   publish();
   ticks_.expires_after(tick_interval_);

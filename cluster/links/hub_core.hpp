@@ -76,6 +76,8 @@ private:
   void listen(const std::string& address);
   void accept();
   void limit_strangers();
+  /// A copy, because a connection that closes leaves `connections_`.
+  std::vector<std::shared_ptr<connection>> all_connections() const;
   entry& begin(boost::asio::ip::tcp::socket socket,
                const connection_options& options);
   void tick();

@@ -19,9 +19,8 @@ using node_view = cluster_view::node;
 const replica_figures* replica_on(const node_view& node,
                                   const shard_view& group) {
   const auto& all = node.says.replicas;
-  const auto found = std::find_if(all.begin(), all.end(), [&](const auto& one) {
-    return one.shard == group.number;
-  });
+  const auto found =
+    std::ranges::find(all, group.number, &replica_figures::shard);
   return found == all.end() ? nullptr : &*found;
 }
 
@@ -61,13 +60,12 @@ bool has_usable_majority(const cluster_view& view, const shard_view& group) {
 bool usable_majority_is_connected(const cluster_view& view,
                                   const shard_view& group) {
   const auto can_lead = [&](const node_view& leader) {
-    const auto& heard = leader.says.hears;
     return view.is_placed_on(group, leader) && is_usable_voter(leader, group)
            && is_majority(view, group, [&](const node_view& node) {
                 return is_usable_voter(node, group)
                        && (node.number == leader.number
-                           || std::find(heard.begin(), heard.end(), node.number)
-                                != heard.end());
+                           || std::ranges::contains(leader.says.hears,
+                                                    node.number));
               });
   };
   return std::any_of(view.nodes.begin(), view.nodes.end(), can_lead);
@@ -86,9 +84,7 @@ bool holds_for_shards_of(const cluster_view& view, const node_view& node,
 }
 
 bool leads_any_shard(const cluster_view::node& node) {
-  const auto& all = node.says.replicas;
-  return std::any_of(all.begin(), all.end(),
-                     [](const auto& replica) { return replica.leads; });
+  return std::ranges::any_of(node.says.replicas, &replica_figures::leads);
 }
 
 std::optional<std::uint64_t> quorum_free_bytes(const cluster_view& view,

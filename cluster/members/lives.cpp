@@ -1,7 +1,8 @@
 #include "cluster/members/lives.hpp"
 
+#include "base/secrets.hpp"
+
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
 namespace troupe::cluster::members {
@@ -25,7 +26,7 @@ lives::tick(time_point now, bool leads,
             const std::vector<shard::node_life>& begun) {
   const auto passed =
     ticked_ ? std::clamp<std::chrono::nanoseconds>(
-      now - *ticked_, std::chrono::nanoseconds{0}, longest_tick)
+                now - *ticked_, std::chrono::nanoseconds{0}, longest_tick)
             : std::chrono::nanoseconds{0};
   ticked_ = now;
   std::vector<shard::node_life> over;
@@ -49,13 +50,8 @@ std::string ended_value(shard::node_life before) {
 }
 
 std::optional<shard::node_life> read_ended(std::string_view value) {
-  std::uint32_t x = 0;
-  const auto* const end = value.data() + value.size();
-  const auto [to, error] = std::from_chars(value.data(), end, x);
-  const shard::node_life life{x};
-  return error == std::errc{} && to == end && shard::node_of(life) != 0
-           ? std::optional{life}
-           : std::nullopt;
+  const shard::node_life life{base::to_number(value).value_or(0)};
+  return shard::node_of(life) != 0 ? std::optional{life} : std::nullopt;
 }
 
 } // namespace troupe::cluster::members

@@ -174,10 +174,6 @@ private:
     return busy;
   }
 
-  static bool is_listed(const std::vector<node_id>& nodes, node_id node) {
-    return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
-  }
-
   void add(shard_placement& one, node_id node) {
     one.add(node);
     ++nodes_[node].load;
@@ -193,7 +189,7 @@ private:
                       const std::vector<node_id>& busy) {
     const auto cost = [&](node_id node) {
       return std::tuple{zone_mates(one, node, from), rank_of(node),
-                        nodes_[node].load, is_listed(busy, node)};
+                        nodes_[node].load, std::ranges::contains(busy, node)};
     };
     auto best = node_id::none;
     for (const auto node : candidates)
@@ -356,7 +352,8 @@ private:
   }
 
   bool begin(const replica_move& move, const std::vector<node_id>& busy) {
-    if (busy.size() >= placement_limits::moves_max || is_listed(busy, move.to))
+    if (busy.size() >= placement_limits::moves_max
+        || std::ranges::contains(busy, move.to))
       return false;
     auto& one = layout_.shards[move.shard_index];
     add(one, move.to);
@@ -386,7 +383,8 @@ private:
           const int counts = static_cast<int>(nodes_[from].load)
                              - static_cast<int>(nodes_[to].load);
           const int ranks = rank_of(from) - rank_of(to);
-          const std::tuple gain{zones > 0, ranks, counts, !is_listed(busy, to)};
+          const std::tuple gain{zones > 0, ranks, counts,
+                                !std::ranges::contains(busy, to)};
           // Counts that differ by one would only be swapped.
           if (std::make_tuple(zones, ranks, counts) > std::make_tuple(0, 0, 1)
               && (!best || gain > best_gain)) {

@@ -3,9 +3,9 @@
 #include "actors/routing/metadata/cluster_versions.hpp"
 #include "cluster/members/node_list.hpp"
 #include "cluster/members/placement_records.hpp"
+#include "cluster/members/site_watch.hpp"
 
 #include <algorithm>
-#include <stdexcept>
 #include <utility>
 
 namespace troupe::cluster::members {
@@ -14,16 +14,6 @@ namespace {
 
 /// The placement is also planned whenever it has changed.
 constexpr std::chrono::milliseconds planning_interval{250};
-
-node_list read_node_names(const actors::record_board& records) {
-  try {
-    if (const auto record = records.find(node_list::key))
-      return node_list{record->value};
-  } catch (const std::invalid_argument&) {
-    // `member` reports a list that cannot be read.
-  }
-  return {};
-}
 
 /// For example `a, b`.
 std::string join_node_names(const node_list& list,
@@ -171,7 +161,7 @@ void placement_service::plan(const placement_options& options,
 
 void placement_service::log_changes(const placement& before,
                                     const placement& after) const {
-  const auto list = read_node_names(on_.shared().records);
+  const auto list = read_node_list(on_.shared().records);
   for (std::size_t i = 0; i < after.shards.size(); ++i) {
     if (before.shards[i] == after.shards[i])
       continue;

@@ -114,8 +114,7 @@ raft_replica::callbacks(cluster::member_callbacks&& given) {
 }
 
 bool raft_replica::has_voter(node_id node) const {
-  const auto& voters = raft().members().voters;
-  return std::find(voters.begin(), voters.end(), node) != voters.end();
+  return std::ranges::contains(raft().members().voters, node);
 }
 
 bool raft_replica::has_voters(const std::vector<node_id>& all) const {

@@ -18,10 +18,6 @@ constexpr int intervals_heard = 2;
 /// make its sender look better for up to three ticks.
 constexpr unsigned evidence_needed = 4;
 
-bool lists_node(const std::vector<links::node_id>& nodes, links::node_id node) {
-  return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
-}
-
 } // namespace
 
 reachability::reachability(links::node_id self,
@@ -44,7 +40,7 @@ reachability::decision reachability::tick(time_point now) {
     if (now - other.received_at >= intervals_heard * interval_)
       continue;
     own.hears.push_back(number);
-    if (lists_node(other.last.hears, self_))
+    if (std::ranges::contains(other.last.hears, self_))
       own.reaches.push_back(number);
   }
   auto& better = result.better_leaders;
@@ -67,12 +63,13 @@ reachability::decision reachability::tick(time_point now) {
 bool reachability::is_better(links::node_id number, const peer& candidate,
                              const heartbeat& own) const {
   const auto& theirs = candidate.last.reaches;
-  return theirs.size() > own.reaches.size() && lists_node(own.reaches, number)
-         && lists_node(theirs, self_)
-         && std::all_of(own.reaches.begin(), own.reaches.end(),
-                        [&](links::node_id node) {
-                          return node == number || lists_node(theirs, node);
-                        });
+  return theirs.size() > own.reaches.size()
+         && std::ranges::contains(own.reaches, number)
+         && std::ranges::contains(theirs, self_)
+         && std::all_of(
+           own.reaches.begin(), own.reaches.end(), [&](links::node_id node) {
+             return node == number || std::ranges::contains(theirs, node);
+           });
 }
 
 } // namespace troupe::cluster::members

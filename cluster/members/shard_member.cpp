@@ -4,6 +4,7 @@
 #include "actors/shards/shard_feed.hpp"
 #include "cluster/members/node_list.hpp"
 #include "cluster/members/replicas.hpp"
+#include "cluster/members/site_watch.hpp"
 #include "shard/record_error.hpp"
 #include "shard/rules.hpp"
 
@@ -18,16 +19,9 @@ namespace {
 /// The name of a node, or its number if the list of nodes lacks it.
 std::string listed_name(const actors::record_board& records,
                         std::uint32_t number) {
-  try {
-    if (const auto record = records.find(node_list::key)) {
-      const node_list list{record->value};
-      if (const auto* entry = list.find(links::node_id{number}))
-        return entry->who.name;
-    }
-  } catch (const std::invalid_argument&) {
-    // `member` reports a list that cannot be read.
-  }
-  return std::to_string(number);
+  const auto list = read_node_list(records);
+  const auto* entry = list.find(links::node_id{number});
+  return entry != nullptr ? entry->who.name : std::to_string(number);
 }
 
 letter_kind letter_of(actors::feed_packet::kind kind) noexcept {

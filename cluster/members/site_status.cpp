@@ -159,8 +159,7 @@ std::string describe_stall(const cluster_view& view) {
 
 bool has_all_majorities(const cluster_view& view) {
   return !view.shards.empty()
-         && std::all_of(view.shards.begin(), view.shards.end(),
-                        [](const auto& group) { return group.majority; });
+         && std::ranges::all_of(view.shards, &cluster_view::shard::majority);
 }
 
 cluster_view without_standby_nodes(cluster_view view) {

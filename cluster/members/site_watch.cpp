@@ -12,6 +12,16 @@ site_record read_sites(const actors::record_board& records) {
                 : site_record{};
 }
 
+node_list read_node_list(const actors::record_board& records) {
+  try {
+    if (const auto record = records.find(node_list::key))
+      return node_list{record->value};
+  } catch (const std::invalid_argument&) {
+    // `member` reports a list that cannot be read.
+  }
+  return {};
+}
+
 void site_watch::refresh() {
   const auto stored = records_.revision_of(site_record::key);
   const auto listed = stored == 0 ? 0 : records_.revision_of(node_list::key);
@@ -21,14 +31,7 @@ void site_watch::refresh() {
   // A write on the condition of that revision then fails.
   revision_ = stored;
   list_revision_ = listed;
-  list_ = node_list{};
-  try {
-    if (const auto record = records_.find(node_list::key);
-        record && stored != 0)
-      list_ = node_list{record->value};
-  } catch (const std::invalid_argument&) {
-    // `member` reports a list that cannot be read.
-  }
+  list_ = stored == 0 ? node_list{} : read_node_list(records_);
   layout_ = site_layout::of(read_sites(records_), list_);
 }
 

@@ -13,6 +13,8 @@ namespace troupe::cluster::members {
 
 /// Returns the default value in a cluster without sites.
 site_record read_sites(const actors::record_board& records);
+/// Returns an empty list if there is none that can be read.
+node_list read_node_list(const actors::record_board& records);
 
 /// The class belongs to one reactor and never blocks.
 class site_watch {
