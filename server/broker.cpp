@@ -111,8 +111,7 @@ void broker::start(operator_interfaces& operators) {
   https_ = std::move(checked.https);
   // All that others have, at once.
   auto problems = taken_addresses(listeners_, {});
-  for (auto& x : operators_->open(https_))
-    problems.push_back(std::move(x));
+  problems.append_range(operators_->open(https_));
   if (!problems.empty())
     throw std::runtime_error(boost::algorithm::join(problems, "\n"));
   auto options = node_options_of(settings_, listeners_);

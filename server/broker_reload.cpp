@@ -55,8 +55,7 @@ std::optional<config::loaded> read_settings(const config::sources& from,
 void add_taken_addresses(checked_settings& to,
                          const std::vector<actors::listener_options>& ours) {
   attempt(to.problems, [&] {
-    for (auto& x : taken_addresses(to.listeners, ours))
-      to.problems.push_back(std::move(x));
+    to.problems.append_range(taken_addresses(to.listeners, ours));
   });
 }
 
@@ -203,11 +202,8 @@ reload_report broker::try_to_reload() {
   const auto now = api_settings_->laid_over(configured, report.problems);
   auto checked = check(now);
   add_taken_addresses(checked, listeners_);
-  report.warnings.insert(report.warnings.end(),
-                         checked.accounts.warnings.begin(),
-                         checked.accounts.warnings.end());
-  for (auto& x : checked.problems)
-    report.problems.push_back(std::move(x));
+  report.warnings.append_range(checked.accounts.warnings);
+  report.problems.append_range(checked.problems);
   if (!report.problems.empty())
     return report;
   report.losses = access_.losses(checked.accounts);

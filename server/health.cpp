@@ -8,6 +8,7 @@
 #include "actors/routing/quota_exemptions.hpp"
 #include "actors/shards/node_storage.hpp"
 #include "base/process_limits.hpp"
+#include "base/wall_time.hpp"
 #include "rules/sinks/without_quote.hpp"
 #include "server/membership/conflict_file.hpp"
 #include "server/membership/membership.hpp"
@@ -37,12 +38,6 @@ using steady = std::chrono::steady_clock;
 constexpr milliseconds often{1'000};
 /// Counting open files is work where there are many.
 constexpr unsigned looks_per_count = 10;
-
-std::int64_t wall_ms() {
-  return std::chrono::duration_cast<milliseconds>(
-           std::chrono::system_clock::now().time_since_epoch())
-    .count();
-}
 
 /// Whether this node applies the only shard, and others could share that work.
 bool would_gain_by_split(
@@ -162,7 +157,7 @@ void health::ask_reactors() {
 health_figures health::figures() {
   health_figures x;
   const auto now = steady::now();
-  x.wall_ms = wall_ms();
+  x.wall_ms = base::wall_ms();
   x.steady = std::chrono::duration_cast<milliseconds>(now.time_since_epoch());
   if (looks_++ % looks_per_count == 0) {
     const auto process = figures_without_heap();
@@ -222,8 +217,7 @@ void health::look() {
     found.push_back(
       hashing_alarm(access->password_pool->count(), steady::now()));
   if (view) {
-    for (auto& x : cluster_rules_.look(*view, now.steady, clock_differs_))
-      found.push_back(std::move(x));
+    found.append_range(cluster_rules_.look(*view, now.steady, clock_differs_));
     tell_brokers(*view, now.steady);
     actors::advance_version(node_.shared());
     found.push_back(verification_alarm(node_.shared()));

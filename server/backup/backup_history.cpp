@@ -11,13 +11,11 @@ namespace troupe::server {
 namespace {
 
 boost::json::value encode_scheduled(const scheduled_backup& backup) {
-  boost::json::object out;
-  out["name"] = backup.name;
-  out["node"] = backup.node;
-  out["place"] = backup.place;
-  out["started_ms"] = backup.started_ms;
-  out["bytes"] = backup.bytes;
-  return boost::json::value(std::move(out));
+  return boost::json::object{{"name", backup.name},
+                             {"node", backup.node},
+                             {"place", backup.place},
+                             {"started_ms", backup.started_ms},
+                             {"bytes", backup.bytes}};
 }
 
 /// @throws std::exception
@@ -82,9 +80,7 @@ bool backup_history::is_running(std::string_view name) const noexcept {
 }
 
 bool backup_history::is_kept(std::string_view name) const noexcept {
-  return std::any_of(
-    kept.begin(), kept.end(),
-    [&](const scheduled_backup& backup) { return backup.name == name; });
+  return std::ranges::contains(kept, name, &scheduled_backup::name);
 }
 
 void backup_history::begin(const scheduled_backup& run) {

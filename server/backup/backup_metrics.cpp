@@ -8,14 +8,11 @@ void add_schedule_metrics(std::vector<metric>& to) {
   using stats = backup_stats::of_schedule;
   const auto add_gauge = [&](const char* name, const char* help, auto member,
                              double divide_by) {
-    to.push_back({std::string{"troupe_backup_schedule_"} + name,
-                  metric_type::gauge,
-                  help,
-                  {},
-                  [=](const observation& of, std::vector<sample>& out) {
-                    const auto value = of.backups.schedule.*member;
-                    out.push_back({{}, static_cast<double>(value) / divide_by});
-                  }});
+    to.push_back(plain_metric(
+      std::string{"troupe_backup_schedule_"} + name, metric_type::gauge, help,
+      [=](const observation& of) {
+        return static_cast<double>(of.backups.schedule.*member) / divide_by;
+      }));
   };
   add_gauge("interval_seconds",
             "Time between two scheduled backups, or 0 without a schedule",
@@ -40,14 +37,10 @@ void add_backup_metrics(std::vector<metric>& to) {
   const auto add_gauge = [&](const char* name, const char* help, auto member,
                              double divide_by) {
     to.push_back(
-      {std::string{"troupe_backup_"} + name,
-       metric_type::gauge,
-       help,
-       {},
-       [=](const observation& of, std::vector<sample>& out) {
-         out.push_back(
-           {{}, static_cast<double>(of.backups.*member) / divide_by});
-       }});
+      plain_metric(std::string{"troupe_backup_"} + name, metric_type::gauge,
+                   help, [=](const observation& of) {
+                     return static_cast<double>(of.backups.*member) / divide_by;
+                   }));
   };
   add_gauge("running", "1 while this node makes a backup",
             &backup_stats::running, 1);

@@ -14,17 +14,12 @@ void observe_devices(const actors::shared_state& node, observation& into) {
 void add_device_metrics(std::vector<metric>& to) {
   const auto add = [&to](std::string_view name, metric_type type,
                          std::string_view help, auto read) {
-    to.push_back({"troupe_devices_" + std::string{name},
-                  type,
-                  std::string{help},
-                  {},
-                  [read](const observation& of, std::vector<sample>& out) {
-                    out.push_back({{}, static_cast<double>(read(of))});
-                  }});
+    to.push_back(
+      plain_metric("troupe_devices_" + std::string{name}, type, help, read));
   };
   using devices::device_counts;
   const auto add_gauge = [&add](std::string_view name,
-                                std::uint64_t device_counts::*member,
+                                std::uint64_t device_counts::* member,
                                 std::string_view help) {
     add(name, metric_type::gauge, help,
         [member](const observation& of) { return of.device_totals.*member; });

@@ -9,6 +9,7 @@
 #include "server/backup/running_sha256.hpp"
 
 #include <algorithm>
+#include <ranges>
 #include <stdexcept>
 #include <vector>
 
@@ -44,13 +45,10 @@ private:
 
 std::vector<std::string_view> significant_lines(std::string_view text) {
   std::vector<std::string_view> lines;
-  while (!text.empty()) {
-    const auto end = std::min(text.size(), text.find('\n'));
-    if (const auto line = base::trimmed(text.substr(0, end), " \t\r");
+  for (const auto part : std::views::split(text, '\n'))
+    if (const auto line = base::trimmed(std::string_view{part}, " \t\r");
         !line.empty() && !line.starts_with('#'))
       lines.push_back(line);
-    text.remove_prefix(std::min(text.size(), end + 1));
-  }
   return lines;
 }
 

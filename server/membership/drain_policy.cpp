@@ -217,8 +217,7 @@ base::result<std::vector<rebalance_share>>
 plan_rebalance(const std::vector<node_load>& nodes,
                const rebalance_limits& limits) {
   for (const auto& name : limits.nodes)
-    if (std::none_of(nodes.begin(), nodes.end(),
-                     [&](const node_load& node) { return node.name == name; }))
+    if (find_load(name, nodes) == nullptr)
       return base::error{base::error_kind::invalid,
                          "there is no node " + printable(shortened(name, 256))
                            + "; see troupe ctl cluster status"};

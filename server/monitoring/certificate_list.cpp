@@ -142,24 +142,18 @@ void certificate_list::read_settings(const config::settings& settings,
   if (https != nullptr)
     certificate_reader{"https", of_settings_}.read_server(*https,
                                                           settings.https_tls);
-  if (const auto& ldap = settings.dashboard_ldap; ldap.enable && ldap.tls) {
-    certificate_reader reader{"dashboard.sso.ldap", of_settings_};
-    reader.read_chain(ldap.certfile);
-    if (ldap.tls_verify == config::server_verify::verify_peer)
-      reader.read_cas(ldap.cacertfile);
-  }
-  if (const auto& oidc = settings.dashboard_oidc; oidc.enable) {
-    certificate_reader reader{"dashboard.sso.oidc", of_settings_};
-    reader.read_chain(oidc.certfile);
-    if (oidc.tls_verify == config::server_verify::verify_peer)
-      reader.read_cas(oidc.cacertfile);
-  }
-  if (const auto& s3 = settings.backup_s3; s3.url.starts_with("https://")) {
-    certificate_reader reader{"backup.s3", of_settings_};
-    reader.read_chain(s3.certfile);
-    if (s3.tls_verify == config::server_verify::verify_peer)
-      reader.read_cas(s3.cacertfile);
-  }
+  const auto read_client = [this](const char* used_by, const auto& section) {
+    certificate_reader reader{used_by, of_settings_};
+    reader.read_chain(section.certfile);
+    if (section.tls_verify == config::server_verify::verify_peer)
+      reader.read_cas(section.cacertfile);
+  };
+  if (settings.dashboard_ldap.enable && settings.dashboard_ldap.tls)
+    read_client("dashboard.sso.ldap", settings.dashboard_ldap);
+  if (settings.dashboard_oidc.enable)
+    read_client("dashboard.sso.oidc", settings.dashboard_oidc);
+  if (settings.backup_s3.url.starts_with("https://"))
+    read_client("backup.s3", settings.backup_s3);
   if (const auto& renewal = settings.device_renewal; renewal.enable) {
     certificate_reader reader{"devices.renewal", of_settings_};
     reader.read_cas(renewal.ca_certfile);
@@ -225,13 +219,10 @@ void certificate_list::follow(const actors::record_board& records,
 
 std::vector<used_certificate> certificate_list::all() const {
   auto found = of_settings_;
-  const auto add = [&](const certificates& more) {
-    found.insert(found.end(), more.begin(), more.end());
-  };
-  add(of_listeners_);
-  add(of_backends_);
+  found.append_range(of_listeners_);
+  found.append_range(of_backends_);
   for (const auto& entry : of_definitions_)
-    add(entry.second);
+    found.append_range(entry.second);
   for (const auto& entry : crls_)
     if (entry.second)
       for (const auto& list : entry.second->facts())

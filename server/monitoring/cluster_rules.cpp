@@ -116,8 +116,7 @@ std::vector<cluster_fault> with_config_faults(std::vector<cluster_fault> faults,
                                               const view& now) {
   if (!now.superseded_by.empty())
     return faults;
-  for (auto& fault : content_faults_of(now))
-    faults.push_back(std::move(fault));
+  faults.append_range(content_faults_of(now));
   if (const auto drift = cluster::members::find_site_drift(now); !drift.empty())
     faults.push_back(
       {"site_drift",

@@ -44,7 +44,7 @@ cluster_fault content_fault(const std::string& subject,
   bool has_named_content = false;
   for (const auto& group : groups) {
     if (is_tied || &group != &groups.front())
-      differing.insert(differing.end(), group.names.begin(), group.names.end());
+      differing.append_range(group.names);
     const bool is_one = group.names.size() == 1;
     const bool is_absent = group.digest == cluster::links::no_content;
     text.append(text.empty() ? "" : "; ").append(is_one ? "node " : "nodes ");
@@ -70,9 +70,8 @@ content_faults_of(const cluster::members::cluster_view& now) {
     for (const auto& content :
          cluster::links::contents_in(node.says.settings)) {
       auto& groups = subjects[content.first];
-      auto group = std::find_if(
-        groups.begin(), groups.end(),
-        [&](const agreeing_nodes& x) { return x.digest == content.second; });
+      auto group =
+        std::ranges::find(groups, content.second, &agreeing_nodes::digest);
       if (group == groups.end())
         group = groups.insert(group, agreeing_nodes{content.second});
       group->names.push_back(node.name);

@@ -56,7 +56,7 @@ std::vector<group_report::series<Row>> choose_series(std::vector<Row> rows,
 
 template <class Row>
 metric lag_metric(std::string name, std::string help,
-                  std::vector<group_report::series<Row>> group_report::*rows,
+                  std::vector<group_report::series<Row>> group_report::* rows,
                   double (*read)(const Row&)) {
   return {std::move(name), metric_type::gauge, std::move(help),
           std::is_same_v<Row, member_lag> ? "namespace, group, topic, clientid"
@@ -108,16 +108,13 @@ void add_group_metrics(std::vector<metric>& to) {
     "Messages per second that a member on this node finishes, over up to four "
     "seconds",
     &group_report::members, [](const member_lag& x) { return x.rate; }));
-  to.push_back(
-    {"troupe_group_omitted", metric_type::gauge,
-     "Groups and members without series. A node shows the "
-       + std::to_string(group_report::groups_max) + " groups and "
-       + std::to_string(group_report::members_max)
-       + " members that are furthest behind, shared evenly among the tenants",
-     "", [](const observation& of, std::vector<sample>& out) {
-       out.push_back(
-         {{}, of.groups ? static_cast<double>(of.groups->omitted) : 0});
-     }});
+  to.push_back(plain_metric(
+    "troupe_group_omitted", metric_type::gauge,
+    "Groups and members without series. A node shows the "
+      + std::to_string(group_report::groups_max) + " groups and "
+      + std::to_string(group_report::members_max)
+      + " members that are furthest behind, shared evenly among the tenants",
+    [](const observation& of) { return of.groups ? of.groups->omitted : 0; }));
 }
 
 } // namespace troupe::server

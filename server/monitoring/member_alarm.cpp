@@ -12,14 +12,11 @@ health_rules::finding hung_member_alarm(const actors::shared_state& node) {
   alarm.name = "group_member_hung";
   std::vector<actors::hung_member> all;
   for (const auto& reactor : node.reactors)
-    for (auto& member : reactor->members().hung())
-      all.push_back(std::move(member));
+    all.append_range(reactor->members().hung());
   if (all.empty())
     return alarm;
   const auto& worst =
-    *std::max_element(all.begin(), all.end(), [](const auto& a, const auto& b) {
-      return a.waited < b.waited;
-    });
+    *std::ranges::max_element(all, {}, &actors::hung_member::waited);
   alarm.active = true;
   alarm.message =
     "the member " + worst.client_id + " of " + worst.subscription

@@ -47,13 +47,7 @@ public:
   template <class Read>
   void add(std::string name, metric_type type, std::string_view help,
            Read read) {
-    rows.push_back({std::move(name),
-                    type,
-                    std::string{help},
-                    {},
-                    [read](const observation& of, std::vector<sample>& out) {
-                      out.push_back({{}, static_cast<double>(read(of))});
-                    }});
+    rows.push_back(plain_metric(std::move(name), type, help, read));
   }
 
   void of_node(std::string_view name, std::int64_t numbers::* member,
@@ -469,33 +463,6 @@ void add_cluster(metric_table& to) {
            [](const lane& x) { return x.messages_dropped; });
 }
 
-void add_compactions(metric_table& to) {
-  using of_storage = numbers::of_storage;
-  const auto add = [&](std::string_view name,
-                       std::uint64_t of_storage::* member,
-                       std::string_view help, double divide_by = 1) {
-    to.add("troupe_storage_" + std::string{name}, metric_type::counter, help,
-           [=](const observation& of) {
-             return static_cast<double>(of.node.storage.*member) / divide_by;
-           });
-  };
-  add("flushes_total", &of_storage::flushes,
-      "Sorted files that the state database has written from its memtables");
-  add("flushed_bytes_total", &of_storage::flushed_bytes,
-      "Bytes that the flushes of the state database have written");
-  add("compactions_total", &of_storage::compactions,
-      "Compactions of the state database");
-  add("compaction_read_bytes_total", &of_storage::compaction_read_bytes,
-      "Bytes that the compactions of the state database have read");
-  add("compaction_written_bytes_total", &of_storage::compaction_written_bytes,
-      "Bytes that the compactions of the state database have written");
-  add("stalls_total", &of_storage::stalls,
-      "Times that the state database slowed or stopped writes, because its "
-      "flushes or compactions were behind");
-  add("stall_seconds_total", &of_storage::stall_nanoseconds,
-      "Total time in which the state database slowed or stopped writes", 1e9);
-}
-
 void add_storage(metric_table& to) {
   constexpr auto counter = metric_type::counter;
   constexpr auto gauge = metric_type::gauge;
@@ -571,6 +538,23 @@ void add_storage(metric_table& to) {
       "By how much the system clock exceeded durability.max_clock_jump at the "
       "start. The log explains a value above 0",
       1e3);
+  add("flushes_total", counter, &of_storage::flushes,
+      "Sorted files that the state database has written from its memtables");
+  add("flushed_bytes_total", counter, &of_storage::flushed_bytes,
+      "Bytes that the flushes of the state database have written");
+  add("compactions_total", counter, &of_storage::compactions,
+      "Compactions of the state database");
+  add("compaction_read_bytes_total", counter,
+      &of_storage::compaction_read_bytes,
+      "Bytes that the compactions of the state database have read");
+  add("compaction_written_bytes_total", counter,
+      &of_storage::compaction_written_bytes,
+      "Bytes that the compactions of the state database have written");
+  add("stalls_total", counter, &of_storage::stalls,
+      "Times that the state database slowed or stopped writes, because its "
+      "flushes or compactions were behind");
+  add("stall_seconds_total", counter, &of_storage::stall_nanoseconds,
+      "Total time in which the state database slowed or stopped writes", 1e9);
 }
 
 void add_process(metric_table& to) {
@@ -652,7 +636,6 @@ const std::vector<metric>& all_metrics() {
     add_hops(all);
     add_waiting(all);
     add_storage(all);
-    add_compactions(all);
     add_backup_metrics(all.rows);
     add_upgrade_metrics(all.rows);
     add_site_metrics(all.rows);

@@ -75,6 +75,16 @@ struct metric {
   std::function<void(const observation&, std::vector<sample>&)> read;
 };
 
+/// A metric with one sample and no label, whose value `read` returns.
+template <class Read>
+metric plain_metric(std::string name, metric_type type, std::string_view help,
+                    Read read) {
+  return {std::move(name), type, std::string{help}, "",
+          [read](const observation& of, std::vector<sample>& out) {
+            out.push_back({{}, static_cast<double>(read(of))});
+          }};
+}
+
 /// In the order of the reference page. Made once; any thread.
 const std::vector<metric>& all_metrics();
 

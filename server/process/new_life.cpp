@@ -22,13 +22,9 @@ constexpr auto variable = "TROUPE_BEGAN_AGAIN";
 /// Texts that each end with a zero byte.
 std::vector<std::string> read_texts(const char* path) {
   std::ifstream in{path, std::ios::binary};
-  const std::string all{std::istreambuf_iterator<char>{in}, {}};
   std::vector<std::string> texts;
-  for (std::size_t at = 0; at < all.size();) {
-    const auto end = std::min(all.find('\0', at), all.size());
-    texts.push_back(all.substr(at, end - at));
-    at = end + 1;
-  }
+  for (std::string text; std::getline(in, text, '\0');)
+    texts.push_back(text);
   return texts;
 }
 

@@ -18,9 +18,7 @@ namespace troupe::server {
 namespace {
 
 std::string text_of(const config::address& x) {
-  const bool v6 = x.host.find(':') != std::string::npos;
-  const auto host = x.host.empty() ? "0.0.0.0" : x.host;
-  return (v6 ? '[' + host + ']' : host) + ':' + std::to_string(x.port);
+  return (x.host.empty() ? "0.0.0.0" : "") + config::print(x);
 }
 
 actors::rate_limit rate_of(const std::optional<config::rate>& x,
@@ -155,8 +153,7 @@ actors::listener_options options_of(const std::string& name,
     limits.message_expiry_interval = static_cast<std::uint32_t>(
       *x.message_expiry_interval / std::chrono::seconds{1});
   const auto speaks = [&](std::string_view version) {
-    return std::find(x.versions.texts.begin(), x.versions.texts.end(), version)
-           != x.versions.texts.end();
+    return std::ranges::contains(x.versions.texts, version);
   };
   to.versions = {speaks("3.1"), speaks("3.1.1"), speaks("5.0")};
   to.mountpoint = x.mountpoint;

@@ -21,10 +21,6 @@ namespace json = boost::json;
 
 namespace {
 
-bool has(const std::vector<std::string>& all, const std::string& x) {
-  return std::find(all.begin(), all.end(), x) != all.end();
-}
-
 std::string section_of(const actors::listener_options& x) {
   return "listeners." + std::string{x.kind_name()} + '.' + x.name;
 }
@@ -43,7 +39,7 @@ void add_risks(const config::settings& now, const config::settings& next,
                const std::vector<std::string>& keys,
                std::vector<std::string>& problems) {
   const auto refuse = [&](const std::string& key, const char* text) {
-    if (has(keys, key))
+    if (std::ranges::contains(keys, key))
       problems.push_back(key + ": " + text);
   };
   if (const auto time = next.dashboard.password_expired_time;
@@ -137,9 +133,11 @@ shared_settings::check(const changed_settings& changes) const {
   // A size that is stored already does not hold up other changes.
   const auto stored = lowered_sizes(wanted_, configured_);
   for (auto& x : too_large)
-    if (!has(stored, x))
+    if (!std::ranges::contains(stored, x))
       found.push_back(std::move(x));
-  std::erase_if(found, [this](const auto& x) { return has(problems_, x); });
+  std::erase_if(found, [this](const auto& x) {
+    return std::ranges::contains(problems_, x);
+  });
   add_risks(noted_, next, changes.keys(), found);
   return found;
 }
@@ -158,7 +156,7 @@ shared_settings::attempt(const changed_settings& changes) {
     return found;
   // A change opens all listeners, also those that an operator has stopped.
   for (const auto& x : before)
-    if (x.address.empty() && !has(halted_, x.of.id()))
+    if (x.address.empty() && !std::ranges::contains(halted_, x.of.id()))
       node_.stop_listener(x.of.id());
   halted_.clear();
   in_force_ = changes;
@@ -195,7 +193,8 @@ void shared_settings::follow(bool is_start) {
 void shared_settings::stop_listeners(bool stops_all) {
   const auto touched = wanted_.differences(in_force_);
   for (const auto& x : node_.known_listeners()) {
-    if (x.address.empty() || (!stops_all && !has(touched, section_of(x.of))))
+    if (x.address.empty()
+        || (!stops_all && !std::ranges::contains(touched, section_of(x.of))))
       continue;
     node_.stop_listener(x.of.id());
     halted_.push_back(x.of.id());

@@ -14,8 +14,6 @@ std::string text_in(const json::object& from, std::string_view key) {
     return {};
   if (const auto* text = x->if_string())
     return {text->data(), text->size()};
-  if (x->is_double())
-    return json::serialize(*x);
   return json::serialize(*x);
 }
 
