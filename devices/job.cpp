@@ -3,7 +3,10 @@
 #include "base/secrets.hpp"
 #include "devices/catalog.hpp"
 
+#include <boost/describe/class.hpp>
+#include <boost/describe/members.hpp>
 #include <boost/json.hpp>
+#include <boost/mp11/algorithm.hpp>
 
 #include <algorithm>
 #include <array>
@@ -11,6 +14,37 @@
 #include <type_traits>
 
 namespace troupe::devices {
+
+// The stored members of each type. Their names are the keys in the record, so
+// renaming one changes the stored format.
+BOOST_DESCRIBE_STRUCT(job_target, (), (group, kind, names, where))
+BOOST_DESCRIBE_STRUCT(job_safeguards, (),
+                      (advance_share, per_minute, window, abort_at))
+BOOST_DESCRIBE_STRUCT(job_proposal, (), (proposers, safeguards, stage))
+BOOST_DESCRIBE_STRUCT(earlier_approval, (),
+                      (roster, stage_sizes, devices, first_approvers,
+                       approved_by, approved_at_ms))
+BOOST_DESCRIBE_STRUCT(job_approval, (),
+                      (requesters, requester_tenant, status, devices,
+                       exempt_devices, exempt_under, due_to_other_jobs,
+                       first_approvers, approved_by, approved_at_ms, roster,
+                       stage_sizes, spare_devices, added_devices,
+                       leaves_out_others, earlier, safeguards, proposal))
+BOOST_DESCRIBE_STRUCT(job_stage, (), (groups, share))
+BOOST_DESCRIBE_STRUCT(abort_threshold, (), (failed_share, min_ended))
+BOOST_DESCRIBE_STRUCT(time_window, (),
+                      (start_minute, end_minute, utc_offset_minutes))
+// The key is in hexadecimal here.
+BOOST_DESCRIBE_STRUCT(file_link, (), (name, id, key))
+BOOST_DESCRIBE_STRUCT(stage_counts, (), (by_status, retries))
+BOOST_DESCRIBE_STRUCT(job, (),
+                      (id, tenant, description, target, document, sets_desired,
+                       stages, advance_share, per_minute, window, abort_at,
+                       timeout_s, retries, version, files, file_url,
+                       url_lifetime_s, approval, state, stage, reason,
+                       created_at_ms, ended_at_ms, must_announce,
+                       offer_revision, cancels_running, has_alarm, is_deleted,
+                       final_counts))
 
 namespace {
 namespace job_record {
@@ -22,140 +56,21 @@ constexpr std::array<std::string_view, 5> state_names{
 constexpr std::array<std::string_view, 5> approval_names{
   "none", "counting", "exempt", "waiting", "approved"};
 
-// Each `fields` calls `visit(name, member)` for the stored members of a type.
-
-template <class Visit>
-void fields(job_target& target, Visit visit) {
-  visit("group", target.group);
-  visit("kind", target.kind);
-  visit("names", target.names);
-  visit("where", target.where);
-}
-
-template <class Visit>
-void fields(job_safeguards& safeguards, Visit visit) {
-  visit("advance_share", safeguards.advance_share);
-  visit("per_minute", safeguards.per_minute);
-  visit("window", safeguards.window);
-  visit("abort_at", safeguards.abort_at);
-}
-
-template <class Visit>
-void fields(job_proposal& proposal, Visit visit) {
-  visit("proposers", proposal.proposers);
-  visit("safeguards", proposal.safeguards);
-  visit("stage", proposal.stage);
-}
-
-template <class Visit>
-void fields(earlier_approval& earlier, Visit visit) {
-  visit("roster", earlier.roster);
-  visit("stage_sizes", earlier.stage_sizes);
-  visit("devices", earlier.devices);
-  visit("first_approvers", earlier.first_approvers);
-  visit("approved_by", earlier.approved_by);
-  visit("approved_at_ms", earlier.approved_at_ms);
-}
-
-template <class Visit>
-void fields(job_approval& approval, Visit visit) {
-  visit("requesters", approval.requesters);
-  visit("requester_tenant", approval.requester_tenant);
-  visit("status", approval.status);
-  visit("devices", approval.devices);
-  visit("exempt_devices", approval.exempt_devices);
-  visit("exempt_under", approval.exempt_under);
-  visit("due_to_other_jobs", approval.due_to_other_jobs);
-  visit("first_approvers", approval.first_approvers);
-  visit("approved_by", approval.approved_by);
-  visit("approved_at_ms", approval.approved_at_ms);
-  visit("roster", approval.roster);
-  visit("stage_sizes", approval.stage_sizes);
-  visit("spare_devices", approval.spare_devices);
-  visit("added_devices", approval.added_devices);
-  visit("leaves_out_others", approval.leaves_out_others);
-  visit("earlier", approval.earlier);
-  visit("safeguards", approval.safeguards);
-  visit("proposal", approval.proposal);
-}
-
-template <class Visit>
-void fields(job_stage& stage, Visit visit) {
-  visit("groups", stage.groups);
-  visit("share", stage.share);
-}
-
-template <class Visit>
-void fields(abort_threshold& threshold, Visit visit) {
-  visit("failed_share", threshold.failed_share);
-  visit("min_ended", threshold.min_ended);
-}
-
-template <class Visit>
-void fields(time_window& window, Visit visit) {
-  visit("start_minute", window.start_minute);
-  visit("end_minute", window.end_minute);
-  visit("utc_offset_minutes", window.utc_offset_minutes);
-}
-
-/// The key is in hexadecimal here.
-template <class Visit>
-void fields(file_link& file, Visit visit) {
-  visit("name", file.name);
-  visit("id", file.id);
-  visit("key", file.key);
-}
-
-template <class Visit>
-void fields(stage_counts& counts, Visit visit) {
-  visit("by_status", counts.by_status);
-  visit("retries", counts.retries);
-}
-
-template <class Visit>
-void fields(job& subject, Visit visit) {
-  visit("id", subject.id);
-  visit("tenant", subject.tenant);
-  visit("description", subject.description);
-  visit("target", subject.target);
-  visit("document", subject.document);
-  visit("sets_desired", subject.sets_desired);
-  visit("stages", subject.stages);
-  visit("advance_share", subject.advance_share);
-  visit("per_minute", subject.per_minute);
-  visit("window", subject.window);
-  visit("abort_at", subject.abort_at);
-  visit("timeout_s", subject.timeout_s);
-  visit("retries", subject.retries);
-  visit("version", subject.version);
-  visit("files", subject.files);
-  visit("file_url", subject.file_url);
-  visit("url_lifetime_s", subject.url_lifetime_s);
-  visit("approval", subject.approval);
-  visit("state", subject.state);
-  visit("stage", subject.stage);
-  visit("reason", subject.reason);
-  visit("created_at_ms", subject.created_at_ms);
-  visit("ended_at_ms", subject.ended_at_ms);
-  visit("must_announce", subject.must_announce);
-  visit("offer_revision", subject.offer_revision);
-  visit("cancels_running", subject.cancels_running);
-  visit("has_alarm", subject.has_alarm);
-  visit("is_deleted", subject.is_deleted);
-  visit("final_counts", subject.final_counts);
+/// Calls `visit(name, member)` for the stored members of `subject`.
+template <class T, class Visit>
+void fields(T& subject, Visit visit) {
+  boost::mp11::mp_for_each<
+    boost::describe::describe_members<T, boost::describe::mod_public>>(
+    [&](auto field) { visit(field.name, subject.*field.pointer); });
 }
 
 template <class T>
 constexpr bool is_scalar =
   std::is_integral_v<T> || std::is_same_v<T, std::string>;
 template <class T>
-concept optional_member = requires(T member) {
-  member.has_value();
-};
+concept optional_member = requires(T member) { member.has_value(); };
 template <class T>
-concept list_member = requires(T member) {
-  member.begin();
-};
+concept list_member = requires(T member) { member.begin(); };
 
 template <class T>
 json::value encode(T& member) {
