@@ -1,6 +1,7 @@
 #include "devices/file_link.hpp"
 
 #include "base/secrets.hpp"
+#include "net/number_text.hpp"
 #include "protocol/safe_text.hpp"
 
 #include <boost/url/encode.hpp>
@@ -8,7 +9,6 @@
 #include <boost/url/rfc/unreserved_chars.hpp>
 
 #include <algorithm>
-#include <charconv>
 
 namespace troupe::devices {
 
@@ -73,12 +73,11 @@ std::optional<file_url_claim> parse_signed_url(std::string_view target) {
     .name = unescaped_part(path.substr(name_at)),
     .device = unescaped_part(file_url_parameter(query, "device")),
     .signature = std::string{file_url_parameter(query, "signature")}};
-  const auto expires = file_url_parameter(query, "expires");
-  const auto* end = expires.data() + expires.size();
-  const auto read = std::from_chars(expires.data(), end, claim.expires_at_s);
   if (!path.substr(0, name_at).ends_with(file_url_folder)
       || !is_file_name(claim.name) || claim.device.empty()
-      || claim.signature.empty() || read.ec != std::errc{} || read.ptr != end)
+      || claim.signature.empty()
+      || !net::read_number(file_url_parameter(query, "expires"),
+                           claim.expires_at_s))
     return std::nullopt;
   return claim;
 }

@@ -1,10 +1,11 @@
 #include "devices/job_payload.hpp"
 
+#include "net/number_text.hpp"
+
 #include <boost/json.hpp>
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 
 namespace troupe::devices {
 
@@ -48,11 +49,8 @@ private:
     if (value.is_int64())
       return value.get_int64();
     const auto* text = value.if_string();
-    if (text == nullptr)
-      return std::nullopt;
     std::int64_t number = 0;
-    const auto parsed = std::from_chars(text->begin(), text->end(), number);
-    if (parsed.ec != std::errc{} || parsed.ptr != text->end())
+    if (text == nullptr || !net::read_number(text->subview(), number))
       return std::nullopt;
     return number;
   }

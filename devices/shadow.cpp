@@ -1,8 +1,8 @@
 #include "devices/shadow.hpp"
 
 #include "devices/shadow_state.hpp"
+#include "net/number_text.hpp"
 
-#include <charconv>
 #include <utility>
 
 namespace troupe::devices {
@@ -161,10 +161,8 @@ private:
     if (given == nullptr)
       return std::nullopt;
     std::uint64_t version = 0;
-    const auto* end = given->text.data() + given->text.size();
-    const auto read = std::from_chars(given->text.data(), end, version);
-    if (given->type != shadow_node::kind::number || read.ec != std::errc{}
-        || read.ptr != end)
+    if (given->type != shadow_node::kind::number
+        || !net::read_number(given->text, version))
       return shadow_refusal{400, "Invalid version"};
     if (version != present_version())
       return shadow_refusal{409, "Version conflict"};

@@ -1,10 +1,11 @@
 #include "devices/shadow_node.hpp"
 
+#include "net/number_text.hpp"
+
 #include <boost/json/basic_parser_impl.hpp>
 #include <boost/json/serialize.hpp>
 
 #include <algorithm>
-#include <charconv>
 #include <limits>
 #include <optional>
 #include <utility>
@@ -18,11 +19,7 @@ constexpr std::size_t parser_depth_max = 64;
 
 std::optional<double> double_of(std::string_view text) {
   double value = 0;
-  const auto* end = text.data() + text.size();
-  const auto read = std::from_chars(text.data(), end, value);
-  if (read.ec != std::errc{} || read.ptr != end)
-    return std::nullopt;
-  return value;
+  return net::read_number(text, value) ? std::optional{value} : std::nullopt;
 }
 
 /// Integers are compared exactly, also where a double cannot tell them apart.

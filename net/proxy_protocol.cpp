@@ -1,11 +1,11 @@
 #include "net/proxy_protocol.hpp"
 
+#include "net/number_text.hpp"
 #include "protocol/topic.hpp"
 
 #include <algorithm>
 #include <arpa/inet.h>
 #include <array>
-#include <charconv>
 #include <cstring>
 #include <string_view>
 #include <utility>
@@ -50,9 +50,7 @@ std::string_view next_word(std::string_view& in) {
 /// Decimal digits only, and no zero in front.
 std::optional<std::uint16_t> parse_port(std::string_view text) {
   std::uint16_t port = 0;
-  const auto* end = text.data() + text.size();
-  const auto [at, error] = std::from_chars(text.data(), end, port);
-  if (error != std::errc{} || at != end || (text.size() > 1 && text[0] == '0'))
+  if (!read_number(text, port) || (text.size() > 1 && text[0] == '0'))
     return std::nullopt;
   return port;
 }

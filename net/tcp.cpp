@@ -1,10 +1,11 @@
 #include "net/tcp.hpp"
 
+#include "net/number_text.hpp"
+
 #include <algorithm>
 #include <arpa/inet.h>
 #include <array>
 #include <cerrno>
-#include <charconv>
 #include <cstring>
 #include <limits>
 #include <linux/filter.h>
@@ -36,9 +37,7 @@ unsigned zone_of(const std::string& text) {
   if (const auto known = ::if_nametoindex(text.c_str()); known != 0)
     return known;
   unsigned number = 0;
-  const auto* const end = text.data() + text.size();
-  const auto [at, error] = std::from_chars(text.data(), end, number);
-  return error == std::errc{} && at == end ? number : 0;
+  return read_number(text, number) ? number : 0;
 }
 
 /// "%eth0", as `parse` reads it, or nothing.
@@ -59,11 +58,8 @@ std::optional<endpoint> endpoint::parse(std::string_view text) {
   if (colon == std::string_view::npos)
     return std::nullopt;
   auto host = text.substr(0, colon);
-  const auto port_text = text.substr(colon + 1);
   std::uint16_t port = 0;
-  const auto* end = port_text.data() + port_text.size();
-  if (const auto [at, error] = std::from_chars(port_text.data(), end, port);
-      error != std::errc{} || at != end)
+  if (!read_number(text.substr(colon + 1), port))
     return std::nullopt;
   endpoint made;
   if (host.size() >= 2 && host.front() == '[' && host.back() == ']') {

@@ -2,9 +2,9 @@
 
 #include "net/drivers/failure.hpp"
 #include "net/drivers/settings.hpp"
+#include "net/number_text.hpp"
 
 #include <arpa/inet.h>
-#include <charconv>
 #include <future>
 #include <netdb.h>
 #include <netinet/tcp.h>
@@ -79,9 +79,7 @@ endpoint parse_endpoint(std::string_view text, std::uint16_t default_port,
   bool valid = true;
   const auto colon = text.rfind(':');
   if (colon != std::string_view::npos && !text.ends_with(']')) {
-    const auto [end, error] =
-      std::from_chars(text.begin() + colon + 1, text.end(), made.port);
-    valid = error == std::errc{} && end == text.end() && made.port != 0;
+    valid = read_number(text.substr(colon + 1), made.port) && made.port != 0;
     text = text.substr(0, colon);
   }
   const bool in_brackets = text.starts_with('[') && text.ends_with(']');

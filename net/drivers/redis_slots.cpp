@@ -1,20 +1,11 @@
 #include "net/drivers/redis_slots.hpp"
 
 #include "net/drivers/settings.hpp"
+#include "net/number_text.hpp"
 
 #include <boost/crc.hpp>
 
-#include <charconv>
-
 namespace troupe::net::drivers {
-namespace {
-
-bool read_redis_number(std::string_view text, std::uint16_t& number) {
-  const auto [end, error] = std::from_chars(text.begin(), text.end(), number);
-  return error == std::errc{} && end == text.end();
-}
-
-} // namespace
 
 std::uint16_t redis_slot_of(std::string_view key) {
   const auto open = key.find('{');
@@ -33,9 +24,9 @@ std::optional<redis_redirection> redis_redirection_in(std::string_view error,
     return std::nullopt;
   redis_redirection made{.is_lasting = words[0] == "MOVED"};
   const auto colon = words[2].rfind(':'); // IPv6 comes without brackets.
-  if (colon == std::string_view::npos || !read_redis_number(words[1], made.slot)
+  if (colon == std::string_view::npos || !read_number(words[1], made.slot)
       || made.slot >= redis_slot_count
-      || !read_redis_number(words[2].substr(colon + 1), made.to.port))
+      || !read_number(words[2].substr(colon + 1), made.to.port))
     return std::nullopt;
   made.to.host =
     colon == 0 ? from.host : std::string{words[2].substr(0, colon)};

@@ -2,6 +2,7 @@
 // it could be a secret in the wrong place.
 #include "net/drivers/failure.hpp"
 #include "net/drivers/settings.hpp"
+#include "net/number_text.hpp"
 
 #include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
@@ -30,11 +31,10 @@ std::int64_t milliseconds_in(std::string_view unit) {
 
 std::optional<std::int64_t> parse_integer(const json::value& given) {
   if (given.is_string()) {
-    const auto& text = given.get_string();
     std::int64_t number = 0;
-    const auto [end, error] = std::from_chars(text.begin(), text.end(), number);
-    return error == std::errc{} && end == text.end() ? std::optional{number}
-                                                     : std::nullopt;
+    return read_number(given.get_string().subview(), number)
+             ? std::optional{number}
+             : std::nullopt;
   }
   json::error_code error;
   const auto number = given.to_number<std::int64_t>(error);

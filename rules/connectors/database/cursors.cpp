@@ -1,21 +1,14 @@
 #include "rules/connectors/database/cursors.hpp"
 
+#include "net/number_text.hpp"
 #include "rules/connectors/connector.hpp"
 #include "rules/connectors/rendering.hpp"
 
 #include <cassert>
-#include <charconv>
 #include <utility>
 
 namespace troupe::rules::connectors {
 namespace {
-
-template <class Number>
-bool read_number(const std::string& text, Number& into) {
-  const auto* last = text.data() + text.size();
-  const auto [end, error] = std::from_chars(text.data(), last, into);
-  return error == std::errc{} && end == last;
-}
 
 std::string sink_of_writer(std::string_view sink, const std::string& writer) {
   return writer.empty() ? std::string{sink}
@@ -133,9 +126,10 @@ void cursors::add_rows_for(std::string_view sink, const record& one) {
 
 void cursors::load(std::span<const std::string> row) {
   position at;
-  if (row.size() != 5 || !read_number(row[1], at.shard)
-      || !read_number(row[2], at.sequence) || !read_number(row[3], at.item)
-      || !read_number(row[4], at.received_ms))
+  if (row.size() != 5 || !net::read_number(row[1], at.shard)
+      || !net::read_number(row[2], at.sequence)
+      || !net::read_number(row[3], at.item)
+      || !net::read_number(row[4], at.received_ms))
     throw misconfigured("the cursor table has a row of the sink " + sink()
                         + " that is not a cursor");
   const auto offer = [&](writer& owner) {

@@ -1,12 +1,11 @@
 #include "rules/connectors/rocketmq/frame.hpp"
 
 #include "base/secrets.hpp"
+#include "net/number_text.hpp"
 #include "rules/connectors/rocketmq/big_endian.hpp"
 
 #include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
-
-#include <charconv>
 
 namespace troupe::rules::connectors::rocketmq {
 namespace {
@@ -56,14 +55,12 @@ frame frame_with_header(std::string_view text) try {
 } // namespace
 
 std::int64_t frame::offset(std::string_view name) const {
-  if (const auto found = fields.find(name); found != fields.end()) {
-    const auto& text = found->second;
-    std::int64_t number = -1;
-    const auto* end = text.data() + text.size();
-    if (std::from_chars(text.data(), end, number).ptr == end && number >= 0)
-      return number;
-  }
-  throw malformed(std::string{name});
+  const auto found = fields.find(name);
+  std::int64_t number = 0;
+  if (found == fields.end() || !net::read_number(found->second, number)
+      || number < 0)
+    throw malformed(std::string{name});
+  return number;
 }
 
 net::drivers::failure frame::refusal(const std::string& subject) const {

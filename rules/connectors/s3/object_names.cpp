@@ -1,11 +1,11 @@
 #include "rules/connectors/s3/object_names.hpp"
 
 #include "net/drivers/url.hpp"
+#include "net/number_text.hpp"
 #include "rules/connectors/rendering.hpp"
 
 #include <algorithm>
 #include <cassert>
-#include <charconv>
 #include <format>
 #include <utility>
 
@@ -107,14 +107,10 @@ std::optional<object_range> object_names::range_in(std::string_view rest) {
     return std::nullopt;
   rest.remove_suffix(object_suffix.size());
   const auto parts = split(rest, '-');
-  const auto read = [](std::string_view text, std::uint64_t& number) {
-    const auto* const end = text.data() + text.size();
-    const auto result = std::from_chars(text.data(), end, number);
-    return result.ec == std::errc{} && result.ptr == end;
-  };
   object_range range;
-  if (parts.size() < 3 || parts.size() > 4 || !read(parts[0], range.first)
-      || !read(parts[1], range.last) || range.last < range.first)
+  if (parts.size() < 3 || parts.size() > 4
+      || !net::read_number(parts[0], range.first)
+      || !net::read_number(parts[1], range.last) || range.last < range.first)
     return std::nullopt;
   if (parts.size() == 4)
     range.writer = parts[3];

@@ -1,11 +1,11 @@
 #include "rules/connectors/time_series/line_template.hpp"
 
 #include "base/utf8.hpp"
+#include "net/number_text.hpp"
 #include "rules/connectors/connector.hpp"
 #include "rules/sql/long_numbers.hpp"
 
 #include <atomic>
-#include <charconv>
 
 namespace troupe::rules::connectors {
 namespace {
@@ -152,9 +152,7 @@ struct field {
   /// From 2^63 to 2^64 - 1.
   static bool is_large_unsigned(sql::value x) {
     std::uint64_t number = 0;
-    return x.is_big_integer()
-           && std::from_chars(x.as_text().begin(), x.as_text().end(), number).ec
-                == std::errc{};
+    return x.is_big_integer() && net::read_number(x.as_text(), number);
   }
 
   /// The template's own text and the raw payload have no type but the one that

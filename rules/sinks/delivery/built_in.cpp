@@ -1,5 +1,6 @@
 #include "rules/sinks/delivery/built_in.hpp"
 
+#include "base/secrets.hpp"
 #include "protocol/codec.hpp"
 #include "protocol/properties.hpp"
 #include "protocol/safe_text.hpp"
@@ -13,7 +14,6 @@
 #include <boost/json/object.hpp>
 
 #include <cassert>
-#include <charconv>
 #include <map>
 #include <mutex>
 #include <set>
@@ -73,13 +73,6 @@ bool is_string(std::string_view x) {
   return x.size() <= string_max && protocol::is_valid_utf8(x);
 }
 
-std::optional<std::uint32_t> number_in(std::string_view text) {
-  std::uint32_t x = 0;
-  const auto [end, error] = std::from_chars(text.begin(), text.end(), x);
-  return error == std::errc{} && end == text.end() ? std::optional{x}
-                                                   : std::nullopt;
-}
-
 /// A template of which not each result will do.
 class argument {
 public:
@@ -129,14 +122,14 @@ public:
              [](auto y) { return wrong_with_topic(y).empty(); }),
       payload_(x, "payload"),
       qos_(x, "qos", "0, 1 or 2",
-           [](auto y) { return number_in(y).value_or(3) <= 2; }),
+           [](auto y) { return base::to_number(y).value_or(3) <= 2; }),
       retain_(x, "retain", "true or false",
               [](auto y) { return y == "true" || y == "false"; }),
       users_(x, "user_properties"),
       format_(x, "mqtt_properties.Payload-Format-Indicator", "0 or 1",
               [](auto y) { return y == "0" || y == "1"; }),
       expiry_(x, "mqtt_properties.Message-Expiry-Interval", "seconds",
-              [](auto y) { return number_in(y).has_value(); }),
+              [](auto y) { return base::to_number(y).has_value(); }),
       type_(x, "mqtt_properties.Content-Type", "a short text", &is_string),
       response_(x, "mqtt_properties.Response-Topic", "a topic name",
                 &protocol::is_valid_topic_name),
@@ -176,7 +169,7 @@ public:
   bool is_echo(const record& made, std::string_view) const override {
     const auto& x = made.parts;
     return connectors::source_mark{made}.was_published(
-             *x[part::topic], *number_in(*x[part::qos]),
+             *x[part::topic], *base::to_number(*x[part::qos]),
              x[part::retain] == "true")
            && std::ranges::equal(bytes_of(*x[part::payload]),
                                  made.message->payload())
@@ -296,7 +289,7 @@ outcome republisher::operator()(shard_port& to, std::span<const record> what,
   const auto now = to.now();
   for (const auto& one : what) {
     const auto& x = one.parts;
-    auto expiry = number_in(x[part::expiry].value_or(""));
+    auto expiry = base::to_number(x[part::expiry].value_or(""));
     if (one.expires_at)
       expiry = one.take_remaining_expiry();
     if (one.has_expired)
@@ -310,7 +303,7 @@ outcome republisher::operator()(shard_port& to, std::span<const record> what,
          {.topic = when.topic,
           .payload = bytes_of(*x[part::payload]),
           .properties = {bytes_of(*x[part::properties])},
-          .qos = static_cast<protocol::qos>(*number_in(*x[part::qos])),
+          .qos = static_cast<protocol::qos>(*base::to_number(*x[part::qos])),
           .retain = x[part::retain] == "true",
           .message_expiry_interval = expiry,
           .received_at = now,
