@@ -4,7 +4,6 @@
 #include "base/secrets.hpp"
 
 #include <boost/algorithm/string/replace.hpp>
-#include <boost/json/parse.hpp>
 #include <boost/json/value.hpp>
 
 #include <algorithm>
@@ -32,10 +31,7 @@ std::chrono::seconds lifetime_in(const json::object& answer) {
 
 /// RFC 6749, sections 5.1 and 5.2. Of the body, only an error's text is quoted.
 issued_token token_in(const http_response& response) {
-  json::error_code error;
-  const auto parsed = json::parse(response.body, error);
-  const auto answer =
-    !error && parsed.is_object() ? parsed.get_object() : json::object{};
+  const auto answer = parse_object(response.body);
   if (const auto status = response.status; status != 200) {
     const auto code = "HTTP " + std::to_string(status);
     throw failure{status == 408 || status == 429 || status >= 500

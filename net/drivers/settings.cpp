@@ -74,6 +74,12 @@ bool names_credential(std::string_view name) {
   return false;
 }
 
+json::object parse_object(std::string_view text) {
+  json::error_code error;
+  auto parsed = json::parse(text, error);
+  return parsed.is_object() ? std::move(parsed.get_object()) : json::object{};
+}
+
 std::vector<std::string_view> split(std::string_view list, char separator) {
   std::vector<std::string_view> parts;
   while (!list.empty()) {

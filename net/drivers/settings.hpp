@@ -125,6 +125,9 @@ credentials_in(std::string_view url);
 /// The words of a URL's target, a header or a body that are long enough to be
 /// keys, without placeholders and the names of fields.
 std::vector<std::string> long_constants_in(std::string_view pattern);
+/// Empty if `text` is no JSON object.
+boost::json::object parse_object(std::string_view text);
+
 /// The parts of `list` between the separators, without spaces around them.
 std::vector<std::string_view> split(std::string_view list, char separator);
 /// `15s`, `1m30s`, or a number of milliseconds; nullopt: it is none.

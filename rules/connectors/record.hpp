@@ -16,6 +16,13 @@ class message;
 
 namespace troupe::rules::connectors {
 
+inline std::span<const std::uint8_t> bytes_in(std::string_view text) {
+  return {reinterpret_cast<const std::uint8_t*>(text.data()), text.size()};
+}
+inline std::string_view text_in(std::span<const std::uint8_t> bytes) {
+  return {reinterpret_cast<const char*>(bytes.data()), bytes.size()};
+}
+
 /// Where a record comes from: the same each time that it is sent.
 struct position {
   std::uint16_t shard = 0;

@@ -2,7 +2,6 @@
 
 #include "rules/connectors/http/http_connector.hpp"
 
-#include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 
 namespace troupe::rules::connectors {
@@ -30,20 +29,13 @@ constexpr auto registry_settings =
 constexpr int schema_not_found = 40403;
 constexpr int invalid_subject = 42208;
 
-/// Empty if it is none.
-json::object object_in(const http_response& answer) {
-  json::error_code error;
-  auto parsed = json::parse(answer.body, error);
-  return parsed.is_object() ? std::move(parsed.get_object()) : json::object{};
-}
-
 failure no_registry() {
   return misconfigured(
     "its answer is not that of a schema registry; check url");
 }
 
 std::string source_in(const http_response& answer) {
-  auto said = object_in(answer);
+  auto said = parse_object(answer.body);
   if (answer.body.size() > UINT16_MAX && answer.body.starts_with('{'))
     throw rejected("it is larger than 64 KiB");
   if (!said["schema"].is_string())
@@ -70,11 +62,12 @@ public:
   outcome enter(std::string_view subject, std::string_view source,
                 std::int32_t& id, const std::stop_token& stop) override {
     const auto work = [&] {
-      auto said = object_in(
+      auto said = parse_object(
         ask({"POST", "/subjects/" + percent_encoded(subject) + "/versions",
              "Content-Type: application/vnd.schemaregistry.v1+json\n",
              json::serialize(json::object{{"schema", source}})},
-            invalid_subject, stop));
+            invalid_subject, stop)
+          .body);
       json::error_code error;
       id = said["id"].to_number<std::int32_t>(error);
       if (error || id < 0)
@@ -96,7 +89,7 @@ private:
     } catch (const failure& e) {
       if (e.kind == outcome::kind::unavailable)
         throw;
-      if (object_in(answer)["error_code"] == final_code)
+      if (parse_object(answer.body)["error_code"] == final_code)
         throw rejected(e.what());
       throw misconfigured(e.what());
     }

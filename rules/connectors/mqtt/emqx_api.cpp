@@ -3,7 +3,6 @@
 #include "base/ascii.hpp"
 #include "net/drivers/failure.hpp"
 
-#include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 
 namespace troupe::rules::connectors {
@@ -74,13 +73,11 @@ base::result<json::object> emqx_api::ask(std::string_view method,
     return failed(error_kind::unavailable,
                   "refuses the request with " + status
                     + "; check move.api_key and its rights");
-  boost::system::error_code malformed;
-  auto parsed = json::parse(response.body, malformed);
-  auto* answer = parsed.if_object();
+  auto answer = parse_object(response.body);
   // The plugin for users and ACL rows reports its errors without a code.
-  if (response.status == 200 && answer != nullptr
-      && (answer->contains("code") || answer->contains("message")))
-    return std::move(*answer);
+  if (response.status == 200
+      && (answer.contains("code") || answer.contains("message")))
+    return answer;
   return failed(error_kind::unavailable,
                 "answers " + status + " with " + cited(response.body)
                   + (response.status < 429

@@ -1,6 +1,5 @@
 #include "rules/connectors/mqtt/link_session.hpp"
 
-#include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 
 namespace troupe::rules::connectors {
@@ -10,13 +9,11 @@ link_session::link_session(source_host& host, const http_options& api,
                            const std::vector<std::string>& topics,
                            bool has_resumed)
   : host_{host} {
-  boost::system::error_code none_yet;
-  const auto stored = boost::json::parse(host.recall().notes, none_yet);
-  const bool is_known =
-    stored.is_object() && text_of(stored.get_object(), "client") == client_id;
+  const auto stored = parse_object(host.recall().notes);
+  const bool is_known = text_of(stored, "client") == client_id;
   was_lost_ = is_known && !has_resumed;
   if (is_known && has_resumed)
-    notes_ = stored.get_object();
+    notes_ = stored;
   const auto earlier = texts_of(notes_, "topics");
   stale_filters_.insert(earlier.begin(), earlier.end());
   stale_filters_.insert(topics.begin(), topics.end());
@@ -49,10 +46,7 @@ void link_session::report() {
                         "session; check that move.server names the same broker"
                       : answer->error().message));
   const auto count = [&row = ***answer](std::string_view name) {
-    const auto* found = row.if_contains(name);
-    return found != nullptr && found->is_int64()
-             ? std::max<std::int64_t>(0, found->get_int64())
-             : 0;
+    return std::max<std::int64_t>(0, integer_of(row, name));
   };
   host_.report_backlog(static_cast<std::uint64_t>(count("mqueue_len")), {});
   const auto dropped = count("mqueue_dropped");

@@ -45,13 +45,6 @@ std::string_view user_property(protocol::bytes_view properties,
 /// 16 hexadecimal digits that nobody else has.
 std::string unique_name();
 
-inline protocol::bytes_view bytes_in(std::string_view text) {
-  return {reinterpret_cast<const std::uint8_t*>(text.data()), text.size()};
-}
-inline std::string_view text_in(protocol::bytes_view bytes) {
-  return {reinterpret_cast<const char*>(bytes.data()), bytes.size()};
-}
-
 /// @param what  the Server has answered with `code`.
 /// @throws failure  of the kind that the code means, if it means one.
 void demand_success(protocol::reason_code code, std::string_view what);

@@ -8,7 +8,6 @@
 #include "protocol/safe_text.hpp"
 #include "rules/connectors/connector.hpp"
 
-#include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 
 namespace troupe::rules::sinks {
@@ -79,10 +78,7 @@ dead_letter decode_dead_letter(const protocol::message& stored,
   using connectors::integer_of;
   using connectors::text_of;
   const auto envelope = protocol::decode_origin(stored.origin());
-  boost::json::error_code unreadable;
-  const auto parsed = boost::json::parse(envelope.facts, unreadable);
-  const auto facts =
-    parsed.is_object() ? parsed.get_object() : boost::json::object{};
+  const auto facts = connectors::parse_object(envelope.facts);
   const auto origin =
     base::from_base64(text_of(facts, "origin"), base::base64::padded)
       .value_or("");

@@ -54,8 +54,7 @@ std::string origin_behind(const protocol::origin& before,
 }
 
 std::string_view payload_of(const protocol::message& x) {
-  return {reinterpret_cast<const char*>(x.payload().data()),
-          x.payload().size()};
+  return connectors::text_in(x.payload());
 }
 
 /// Hashes what chooses the message's shard, so that workers keep the same order
@@ -326,8 +325,7 @@ protocol::message_ptr batch::make_publication(const protocol::message& about,
   bytes_ += letter.size();
   return protocol::message::make(
     {.topic = action.dead_letter_topic,
-     .payload = {reinterpret_cast<const std::uint8_t*>(letter.data()),
-                 letter.size()},
+     .payload = connectors::bytes_in(letter),
      .qos = protocol::qos::at_least_once,
      .received_at = port_.now(),
      .origin = origin_behind(from, rule, port_, letter_mark)});

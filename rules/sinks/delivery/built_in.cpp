@@ -65,10 +65,6 @@ struct part {
 
 constexpr std::size_t string_max = 65'535; // 1.5.4
 
-protocol::bytes_view bytes_of(std::string_view x) {
-  return {reinterpret_cast<const std::uint8_t*>(x.data()), x.size()};
-}
-
 bool is_string(std::string_view x) {
   return x.size() <= string_max && protocol::is_valid_utf8(x);
 }
@@ -171,10 +167,10 @@ public:
     return connectors::source_mark{made}.was_published(
              *x[part::topic], *base::to_number(*x[part::qos]),
              x[part::retain] == "true")
-           && std::ranges::equal(bytes_of(*x[part::payload]),
+           && std::ranges::equal(connectors::bytes_in(*x[part::payload]),
                                  made.message->payload())
            && (x[part::properties]->empty()
-               || std::ranges::equal(bytes_of(*x[part::properties]),
+               || std::ranges::equal(connectors::bytes_in(*x[part::properties]),
                                      made.message->properties()));
   }
 
@@ -301,8 +297,8 @@ outcome republisher::operator()(shard_port& to, std::span<const record> what,
     all.push_back(
       {protocol::message::make(
          {.topic = when.topic,
-          .payload = bytes_of(*x[part::payload]),
-          .properties = {bytes_of(*x[part::properties])},
+          .payload = connectors::bytes_in(*x[part::payload]),
+          .properties = {connectors::bytes_in(*x[part::properties])},
           .qos = static_cast<protocol::qos>(*base::to_number(*x[part::qos])),
           .retain = x[part::retain] == "true",
           .message_expiry_interval = expiry,

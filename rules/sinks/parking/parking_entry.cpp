@@ -8,14 +8,6 @@ namespace {
 
 namespace json = boost::json;
 
-std::string_view as_text(protocol::bytes_view bytes) {
-  return {reinterpret_cast<const char*>(bytes.data()), bytes.size()};
-}
-
-protocol::bytes_view as_octets(std::string_view text) {
-  return {reinterpret_cast<const std::uint8_t*>(text.data()), text.size()};
-}
-
 template <class Number>
 void read_into(Number& number, const json::value& from) {
   number = from.to_number<Number>();
@@ -24,8 +16,8 @@ void read_into(Number& number, const json::value& from) {
 void append_message(const protocol::message& message, json::array& row,
                     std::string& bytes) {
   for (const std::string_view part :
-       {message.topic(), as_text(message.payload()),
-        as_text(message.properties()), message.origin()}) {
+       {message.topic(), connectors::text_in(message.payload()),
+        connectors::text_in(message.properties()), message.origin()}) {
     row.emplace_back(part.size());
     bytes += part;
   }
@@ -43,8 +35,8 @@ protocol::message_ptr take_message(const json::array& row,
     return std::exchange(bytes, bytes.substr(size)).substr(0, size);
   };
   protocol::message_options parts{.topic = take(4),
-                                  .payload = as_octets(take(5)),
-                                  .properties = {as_octets(take(6))},
+                                  .payload = connectors::bytes_in(take(5)),
+                                  .properties = {connectors::bytes_in(take(6))},
                                   .received_at = stored_at,
                                   .origin = take(7)};
   parts.qos = static_cast<protocol::qos>(row.at(8).to_number<std::uint8_t>());
@@ -89,7 +81,7 @@ std::string encode_parking_entry(const parking_entry& entry) {
 parking_entry decode_parking_entry(const protocol::message& stored,
                                    std::uint16_t shard,
                                    std::uint64_t sequence) {
-  auto bytes = as_text(stored.payload());
+  auto bytes = connectors::text_in(stored.payload());
   const auto head = json::parse(bytes.substr(0, bytes.find('\n')));
   bytes.remove_prefix(bytes.find('\n') + 1);
   parking_entry entry;

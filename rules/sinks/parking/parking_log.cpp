@@ -183,12 +183,11 @@ parking_log::entry_for(const parked_queue& queue,
     {queue.label, std::move(outputs), queue.delivered, waiting});
   const auto topic =
     topic_in_shard(topic_prefix_, leader_.shard, port_.shards());
-  return {.message = protocol::message::make(
-            {.topic = topic,
-             .payload = {reinterpret_cast<const std::uint8_t*>(bytes.data()),
-                         bytes.size()},
-             .qos = protocol::qos::at_least_once,
-             .received_at = port_.now()}),
+  return {.message =
+            protocol::message::make({.topic = topic,
+                                     .payload = connectors::bytes_in(bytes),
+                                     .qos = protocol::qos::at_least_once,
+                                     .received_at = port_.now()}),
           .is_reply = true,
           .writer = leader_};
 }
