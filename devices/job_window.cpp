@@ -3,6 +3,7 @@
 #include "base/secrets.hpp"
 
 #include <cstdlib>
+#include <format>
 
 namespace troupe::devices {
 
@@ -35,10 +36,7 @@ std::optional<int> read_utc_offset(std::string_view text) {
 }
 
 std::string print_clock_minutes(int minutes) {
-  const auto two_digits = [](int number) {
-    return (number < 10 ? "0" : "") + std::to_string(number);
-  };
-  return two_digits(minutes / 60) + ':' + two_digits(minutes % 60);
+  return std::format("{:02}:{:02}", minutes / 60, minutes % 60);
 }
 
 } // namespace

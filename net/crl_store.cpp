@@ -16,9 +16,6 @@ namespace {
 /// For a list without a next update. It is the year 2200, as in `time_of`.
 constexpr std::int64_t crl_never_expires_ms = 7'258'118'400'000;
 
-/// Otherwise OpenSSL would ask the terminal about an encrypted PEM block.
-int no_crl_password(char*, int, int, void*) { return -1; }
-
 crl_facts facts_of_list(const X509_CRL* list, const std::string& source,
                         bool is_downloaded) {
   const auto* next = X509_CRL_get0_nextUpdate(list);
@@ -35,8 +32,8 @@ std::vector<crl_store::list_ptr> crl_store::parse(const std::string& bytes) {
   if (auto* list = d2i_X509_CRL_bio(bio_of(bytes).get(), nullptr))
     lists.emplace_back(list, X509_CRL_free);
   const auto input = bio_of(bytes);
-  while (auto* list = PEM_read_bio_X509_CRL(input.get(), nullptr,
-                                            no_crl_password, nullptr))
+  while (auto* list =
+           PEM_read_bio_X509_CRL(input.get(), nullptr, no_password, nullptr))
     lists.emplace_back(list, X509_CRL_free);
   ERR_clear_error();
   std::erase_if(lists, [](const list_ptr& list) {
@@ -55,7 +52,7 @@ crl_store::crl_store(const tls_options& options) {
   const auto text = text_of(options.ca_file);
   const auto input = bio_of(text);
   while (x509_ptr next{
-    PEM_read_bio_X509_AUX(input.get(), nullptr, no_crl_password, nullptr)})
+    PEM_read_bio_X509_AUX(input.get(), nullptr, no_password, nullptr)})
     authorities_.push_back(std::move(next));
   ERR_clear_error();
   for (const auto& download : options.crl_downloads) {

@@ -56,17 +56,6 @@ OCSP_SINGLERESP* answer_about(OCSP_BASICRESP* basic, const X509* certificate,
 
 [[noreturn]] void refuse(const std::string& what) { throw tls_error(what); }
 
-struct one_certificate {
-  STACK_OF(X509) * stack;
-  explicit one_certificate(X509* x) : stack(sk_X509_new_null()) {
-    if (stack == nullptr || sk_X509_push(stack, x) == 0)
-      throw std::bad_alloc{};
-  }
-  ~one_certificate() { sk_X509_free(stack); }
-  one_certificate(const one_certificate&) = delete;
-  one_certificate& operator=(const one_certificate&) = delete;
-};
-
 } // namespace
 
 std::vector<std::uint8_t> ocsp_request(const X509* certificate,
@@ -105,8 +94,11 @@ ocsp_validity check_ocsp_response(std::span<const std::uint8_t> response,
       // The issuer need not be a root.
       || X509_STORE_set_flags(trusted.get(), X509_V_FLAG_PARTIAL_CHAIN) != 1)
     refuse("the OCSP response cannot be read: " + openssl_error());
-  const one_certificate known{issuer};
-  if (OCSP_basic_verify(basic.get(), known.stack, trusted.get(), 0) != 1)
+  const std::unique_ptr<stack_st_X509, void (*)(stack_st_X509*)> known{
+    sk_X509_new_null(), [](stack_st_X509* all) { sk_X509_free(all); }};
+  if (!known || sk_X509_push(known.get(), issuer) == 0)
+    throw std::bad_alloc{};
+  if (OCSP_basic_verify(basic.get(), known.get(), trusted.get(), 0) != 1)
     refuse("the OCSP response is signed neither by the issuer of the "
            "certificate nor by its delegated responder: "
            + openssl_error());

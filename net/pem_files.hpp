@@ -37,6 +37,9 @@ void trust_revocation_lists(SSL_CTX* to, const std::string& file);
 /// Reads from `text`, which has to outlive it.
 bio_ptr bio_of(const std::string& text);
 
+/// Otherwise OpenSSL would ask the terminal about an encrypted PEM block.
+inline int no_password(char*, int, int, void*) { return -1; }
+
 /// After OpenSSL found no further object in a PEM file.
 /// @param number  of the object that it did not find, from 1.
 /// @param what  kind of object, for the error's text.

@@ -3,6 +3,8 @@
 #include "net/number_text.hpp"
 #include "protocol/topic.hpp"
 
+#include <boost/crc.hpp>
+
 #include <algorithm>
 #include <arpa/inet.h>
 #include <array>
@@ -157,26 +159,14 @@ std::optional<tlv> next_tlv(bytes_view& in) {
   return made;
 }
 
-std::array<std::uint32_t, 256> make_crc32c_table() {
-  std::array<std::uint32_t, 256> made{};
-  for (std::uint32_t i = 0; i != made.size(); ++i) {
-    auto x = i;
-    for (int bit = 0; bit != 8; ++bit)
-      x = (x >> 1U) ^ ((x & 1U) != 0 ? 0x82F63B78U : 0U);
-    made[i] = x;
-  }
-  return made;
-}
-
 /// CRC-32C of the header with the four bytes at `hole` taken as zeros.
 std::uint32_t crc32c_without(bytes_view in, std::size_t hole) {
-  static const auto table = make_crc32c_table();
-  std::uint32_t crc = 0xFFFF'FFFF;
-  for (std::size_t i = 0; i != in.size(); ++i) {
-    const auto byte = i >= hole && i < hole + 4 ? 0U : in[i];
-    crc = table[(crc ^ byte) & 0xFFU] ^ (crc >> 8U);
-  }
-  return ~crc;
+  constexpr std::array<std::uint8_t, 4> zeros{};
+  boost::crc_optimal<32, 0x1EDC6F41, ~0U, ~0U, true, true> crc;
+  for (const auto part :
+       {in.first(hole), bytes_view{zeros}, in.subspan(hole + 4)})
+    crc.process_bytes(part.data(), part.size());
+  return static_cast<std::uint32_t>(crc.checksum());
 }
 
 /// @returns what is wrong, or null.

@@ -30,9 +30,6 @@ base::error invalid(std::string message) {
   return {base::error_kind::invalid, std::move(message)};
 }
 
-/// Otherwise OpenSSL would ask the terminal about an encrypted PEM block.
-int no_password(char*, int, int, void*) { return -1; }
-
 /// A type, such as `OU`, and a value. A CA may change the case of a name.
 using name_set = std::set<std::pair<std::string, std::string>>;
 constexpr const char* alternative_name = "subjectAltName";
@@ -138,8 +135,8 @@ signing_request::read(const std::string& text,
                       const peer_certificate& current) {
   using renewal_checks::invalid;
   signing_request made;
-  made.csr_.reset(PEM_read_bio_X509_REQ(bio_of(text).get(), nullptr,
-                                        renewal_checks::no_password, nullptr));
+  made.csr_.reset(
+    PEM_read_bio_X509_REQ(bio_of(text).get(), nullptr, no_password, nullptr));
   if (!made.csr_)
     return invalid("certificateSigningRequest is no PKCS #10 request in PEM "
                    "form; one begins with -----BEGIN CERTIFICATE REQUEST-----");
@@ -201,8 +198,8 @@ signing_request::check_answer(const std::string& text,
   const auto input = bio_of(text);
   const bio_ptr output{BIO_new(BIO_s_mem())};
   std::vector<x509_ptr> chain;
-  while (x509_ptr next{PEM_read_bio_X509(
-    input.get(), nullptr, renewal_checks::no_password, nullptr)}) {
+  while (x509_ptr next{
+    PEM_read_bio_X509(input.get(), nullptr, no_password, nullptr)}) {
     PEM_write_bio_X509(output.get(), next.get());
     chain.push_back(std::move(next));
   }

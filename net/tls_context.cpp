@@ -58,10 +58,7 @@ const std::string usual_cipher_suites =
 
 /// A digest of what decides whom to trust.
 std::string digest_of(const std::string& text) {
-  std::array<unsigned char, EVP_MAX_MD_SIZE> to{};
-  unsigned size = 0;
-  EVP_Digest(text.data(), text.size(), to.data(), &size, EVP_sha256(), nullptr);
-  return {reinterpret_cast<const char*>(to.data()), size};
+  return base::digest_of(base::hmac_hash::sha256, text);
 }
 
 } // namespace

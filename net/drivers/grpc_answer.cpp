@@ -56,12 +56,10 @@ std::optional<std::string> inflated_grpc_message(std::string_view bytes,
 /// Libraries use RESOURCE_EXHAUSTED for overload too, so only the text tells.
 bool names_size_limit(std::string_view detail) {
   const auto text = base::lower_case(detail);
-  const auto has = [&](std::string_view words) {
-    return text.find(words) != std::string::npos;
-  };
-  return has("larger than max") || has("exceeds maximum size")
-         || has("maximum configured message size")
-         || has("message length too large");
+  return text.contains("larger than max")
+         || text.contains("exceeds maximum size")
+         || text.contains("maximum configured message size")
+         || text.contains("message length too large");
 }
 
 grpc_result meaning_of_grpc_status(std::string_view status,

@@ -14,18 +14,14 @@ namespace {
 
 using namespace std::chrono_literals;
 
-bool mentions(std::string_view text, std::string_view words) {
-  return text.find(words) != std::string_view::npos;
-}
-
 /// The library also reports a broken handshake as an authentication error.
 bool is_refused_password(std::string_view reason) {
-  return mentions(reason, "SASL authentication error");
+  return reason.contains("SASL authentication error");
 }
 
 /// Says what to install if a login has failed for lack of it.
 std::string with_advice(const std::string& reason, std::string_view mechanism) {
-  if (mentions(reason, "No worthy mechs"))
+  if (reason.contains("No worthy mechs"))
     return "libsasl2 has no module for Kerberos. Install the package "
            "libsasl2-modules-gssapi-mit, and restart the broker";
   // Before 2.6.1 librdkafka repeats the client's nonce in the last message of
@@ -98,7 +94,7 @@ struct kafka_client::callbacks {
       self.refusal = std::make_exception_ptr(refused_login{self.trouble});
     else if (error == RD_KAFKA_RESP_ERR__AUTHENTICATION
              || (error == RD_KAFKA_RESP_ERR__SSL
-                 && mentions(reason, "certificate")))
+                 && std::string_view{reason}.contains("certificate")))
       self.refusal = std::make_exception_ptr(misconfigured(self.trouble));
   }
 

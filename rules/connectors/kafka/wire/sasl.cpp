@@ -3,10 +3,6 @@
 #include "base/secrets.hpp"
 #include "rules/connectors/kafka/kerberos_login.hpp"
 
-#include <openssl/evp.h>
-#include <openssl/hmac.h>
-#include <openssl/rand.h>
-
 #include <charconv>
 
 namespace troupe::rules::connectors::kafka {
@@ -18,24 +14,6 @@ constexpr api sasl_authenticate{36, 0, "SaslAuthenticate"};
 constexpr int scram_iterations_min = 4'096;
 constexpr int scram_iterations_max = 1'000'000;
 
-unsigned char* octets_of(std::string& text) {
-  return reinterpret_cast<unsigned char*>(text.data());
-}
-
-void demand_openssl(bool has_succeeded) {
-  if (!has_succeeded)
-    throw unavailable("OpenSSL cannot compute the SCRAM proof");
-}
-
-std::string hmac_of(const EVP_MD* hash, const std::string& key,
-                    std::string text) {
-  std::string sum(static_cast<std::size_t>(EVP_MD_size(hash)), '\0');
-  demand_openssl(HMAC(hash, key.data(), static_cast<int>(key.size()),
-                      octets_of(text), text.size(), octets_of(sum), nullptr)
-                 != nullptr);
-  return sum;
-}
-
 std::string scram_field(std::string_view message, std::string_view prefix) {
   for (const auto field : split(message, ','))
     if (field.starts_with(prefix))
@@ -43,9 +21,9 @@ std::string scram_field(std::string_view message, std::string_view prefix) {
   throw malformed("SCRAM message");
 }
 
-std::string salted_password(const EVP_MD* hash, const std::string& password,
+std::string salted_password(base::hmac_hash hash, const std::string& password,
                             const std::string& challenge) {
-  auto salt =
+  const auto salt =
     base::from_base64(scram_field(challenge, "s="), base::base64::padded);
   const auto digits = scram_field(challenge, "i=");
   int iterations = 0;
@@ -53,22 +31,17 @@ std::string salted_password(const EVP_MD* hash, const std::string& password,
   if (!salt || iterations < scram_iterations_min
       || iterations > scram_iterations_max)
     throw malformed("SCRAM challenge");
-  std::string key(static_cast<std::size_t>(EVP_MD_size(hash)), '\0');
-  demand_openssl(
-    PKCS5_PBKDF2_HMAC(password.data(), static_cast<int>(password.size()),
-                      octets_of(*salt), static_cast<int>(salt->size()),
-                      iterations, hash, EVP_MD_size(hash), octets_of(key))
-    == 1);
-  return key;
+  return base::pbkdf2(hash, password, *salt,
+                      static_cast<std::uint32_t>(iterations),
+                      base::digest_size(hash));
 }
 
 /// RFC 5802, without channel binding.
-void log_in_with_scram(const EVP_MD* hash, const std::string& username,
-                       const std::string& password, const sasl_step& exchange) {
-  std::string nonce(24, '\0');
-  demand_openssl(RAND_bytes(octets_of(nonce), static_cast<int>(nonce.size()))
-                 == 1);
-  nonce = base::to_base64(nonce, base::base64::padded);
+void log_in_with_scram(base::hmac_hash hash, const std::string& username,
+                       const std::string& password,
+                       const sasl_step& exchange) try {
+  const auto nonce =
+    base::to_base64(base::random_bytes(24), base::base64::padded);
   std::string first = "n=";
   for (const char c : username)
     first += c == ',' ? "=2C" : c == '=' ? "=3D" : std::string(1, c);
@@ -79,20 +52,22 @@ void log_in_with_scram(const EVP_MD* hash, const std::string& username,
   const auto last = "c=biws,r=" + scram_field(challenge, "r=");
   const auto transcript = first + ',' + challenge + ',' + last;
   const auto salted = salted_password(hash, password, challenge);
-  const auto client_key = hmac_of(hash, salted, "Client Key");
-  std::string stored_key(client_key.size(), '\0');
-  demand_openssl(EVP_Digest(client_key.data(), client_key.size(),
-                            octets_of(stored_key), nullptr, hash, nullptr)
-                 == 1);
-  auto proof = hmac_of(hash, stored_key, transcript);
+  const auto client_key = base::hmac_of(hash, salted, "Client Key");
+  const auto stored_key = base::digest_of(hash, client_key);
+  auto proof = base::hmac_of(hash, stored_key, transcript);
   for (std::size_t i = 0; i < proof.size(); ++i)
     proof[i] = static_cast<char>(proof[i] ^ client_key[i]);
   const auto verdict =
     exchange(last + ",p=" + base::to_base64(proof, base::base64::padded));
   if (base::from_base64(scram_field(verdict, "v="), base::base64::padded)
-      != hmac_of(hash, hmac_of(hash, salted, "Server Key"), transcript))
+      != base::hmac_of(hash, base::hmac_of(hash, salted, "Server Key"),
+                       transcript))
     throw misconfigured("the server cannot prove that it knows the password; "
                         "check bootstrap_hosts");
+} catch (const failure&) {
+  throw;
+} catch (const std::runtime_error&) {
+  throw unavailable("OpenSSL cannot compute the SCRAM proof");
 }
 
 std::string exchange_bare_token(channel& broker, const std::string& token,
@@ -156,8 +131,8 @@ void log_in(channel& broker, const std::string& host,
     if (mechanism == "PLAIN")
       exchange('\0' + username + '\0' + options.password);
     else
-      log_in_with_scram(mechanism.ends_with("256") ? EVP_sha256()
-                                                   : EVP_sha512(),
+      log_in_with_scram(mechanism.ends_with("256") ? base::hmac_hash::sha256
+                                                   : base::hmac_hash::sha512,
                         username, options.password, exchange);
   });
 }
