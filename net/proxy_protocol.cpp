@@ -132,11 +132,9 @@ constexpr std::string_view v2_signature{"\r\n\r\n\0\r\nQUIT\n", 12};
 constexpr std::size_t v2_fixed = 16;
 
 enum tlv_type : std::uint8_t {
-  tlv_authority = 0x02,
   tlv_crc32c = 0x03,
   tlv_unique_id = 0x05,
   tlv_ssl = 0x20,
-  tlv_ssl_version = 0x21,
   tlv_ssl_common_name = 0x22,
 };
 
@@ -187,9 +185,7 @@ const char* read_tls(bytes_view in, proxy_header& into) {
     if (!one)
       return "PROXY v2: a TLV in the SSL TLV is longer than it";
     const auto text = as_text(one->value);
-    if (one->type == tlv_ssl_version) {
-      made.version = text;
-    } else if (one->type == tlv_ssl_common_name) {
+    if (one->type == tlv_ssl_common_name) {
       if (std::exchange(is_named, true))
         return "PROXY v2: the common name is there twice";
       // It becomes a user name, which has to be text of MQTT.
@@ -212,9 +208,6 @@ const char* read_tlvs(bytes_view in, bytes_view whole, proxy_header& into) {
     if (!one)
       return "PROXY v2: a TLV is longer than the header";
     switch (one->type) {
-    case tlv_authority:
-      into.authority = as_text(one->value);
-      break;
     case tlv_crc32c:
       if (std::exchange(is_checked, true))
         return "PROXY v2: the checksum is there twice";
@@ -233,7 +226,7 @@ const char* read_tlvs(bytes_view in, bytes_view whole, proxy_header& into) {
       if (const auto* wrong = read_tls(one->value, into))
         return wrong;
       break;
-    default: // padding, and what later versions add
+    default: // padding, the authority, and what later versions add
       break;
     }
   }

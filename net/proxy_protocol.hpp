@@ -41,7 +41,6 @@ struct proxy_tls {
   bool certificate_in_session = false; ///< or earlier in the TLS session
   /// The result of checking the certificate. 0: it was presented and is good.
   std::uint32_t verify_result = 0;
-  std::string version; ///< "TLSv1.3"
   /// Of the certificate's subject, UTF-8 without U+0000; empty: not told. Names
   /// the client only with `certificate_is_good`.
   std::string common_name;
@@ -63,7 +62,6 @@ struct proxy_header {
   std::optional<endpoint> source;      ///< the client
   std::optional<endpoint> destination; ///< that the client dialled
   std::optional<proxy_tls> tls;
-  std::string authority; ///< the host name that the client asked for (SNI)
 };
 
 using proxy_result = std::variant<proxy_incomplete, proxy_error, proxy_header>;

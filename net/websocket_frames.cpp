@@ -341,10 +341,6 @@ websocket_control encode_control(std::uint8_t opcode,
 
 } // namespace
 
-websocket_control encode_websocket_ping(std::string_view payload) noexcept {
-  return encode_control(opcode_ping, payload);
-}
-
 websocket_control encode_websocket_pong(std::string_view payload) noexcept {
   return encode_control(opcode_pong, payload);
 }

@@ -151,7 +151,6 @@ struct websocket_control {
 };
 
 /// @param payload  at most 125 bytes: the rest is left out.
-websocket_control encode_websocket_ping(std::string_view payload) noexcept;
 websocket_control encode_websocket_pong(std::string_view payload) noexcept;
 /// @param code    `no_status` or 0 for a frame without code and reason.
 /// @param reason  UTF-8 of at most 123 bytes: what is beyond is left out.

@@ -193,13 +193,11 @@ BOOST_AUTO_TEST_CASE(version_2_tells_of_the_clients_tls) {
     v4_addresses + proxy_tlv(0x04, "padding") + client_tls
       + proxy_tlv(0x02, "mqtt.example") + proxy_tlv(0x05, bytes(128, 'i'))
       + proxy_tlv(0xEE, "of somebody's own")));
-  BOOST_TEST(got.authority == "mqtt.example");
   BOOST_REQUIRE(got.tls.has_value());
   BOOST_TEST(got.tls->over_tls);
   BOOST_TEST(got.tls->certificate_now);
   BOOST_TEST(got.tls->certificate_in_session);
   BOOST_TEST(got.tls->verify_result == 0U);
-  BOOST_TEST(got.tls->version == "TLSv1.3");
   BOOST_TEST(got.tls->common_name == "outlet-20000");
 }
 

@@ -135,8 +135,6 @@ BOOST_AUTO_TEST_CASE(rfc6455_5_7_examples_are_written) {
              == raw({0x82, 0x7F, 0, 0, 0, 0, 0, 1, 0, 0}));
   BOOST_TEST(of(encode_websocket_header(0x0102'0304'0506'0708).view())
              == raw({0x82, 0x7F, 1, 2, 3, 4, 5, 6, 7, 8}));
-  BOOST_TEST(of(encode_websocket_ping("Hello").view())
-             == raw({0x89, 0x05, 'H', 'e', 'l', 'l', 'o'}));
   BOOST_TEST(of(encode_websocket_pong("Hello").view())
              == raw({0x8A, 0x05, 'H', 'e', 'l', 'l', 'o'}));
 }
