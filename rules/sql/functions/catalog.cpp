@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cctype>
 #include <numeric>
+#include <ranges>
 #include <utility>
 
 namespace troupe::rules::sql {
@@ -10,14 +11,9 @@ namespace troupe::rules::sql {
 namespace {
 
 bool is_listed(std::string_view word, std::string_view list) {
-  for (;;) {
-    const auto comma = list.find(", ");
-    if (list.substr(0, comma) == word)
-      return true;
-    if (comma == std::string_view::npos)
-      return false;
-    list.remove_prefix(comma + 2);
-  }
+  return std::ranges::contains(
+    list | std::views::split(std::string_view{", "}), word,
+    [](auto part) { return std::string_view{part}; });
 }
 
 /// Levenshtein's, with `typed` taken in lower case.
