@@ -33,6 +33,12 @@ api_result to_api(operation_result&& result, std::string_view missing) {
   return std::move(*result);
 }
 
+api_result as_accepted(operation_result&& result) {
+  if (!result)
+    return to_api(result.error());
+  return {202, std::move(*result)};
+}
+
 api_result no_content(const operation_result& result,
                       std::string_view missing) {
   return result ? api_result::nothing() : to_api(result.error(), missing);

@@ -12,6 +12,8 @@ api_result to_api(const base::error& error,
 /// Success is 200 with the reply as the body.
 api_result to_api(operation_result&& result,
                   std::string_view missing = "NOT_FOUND");
+/// Success is 202: the work goes on after the response.
+api_result as_accepted(operation_result&& result);
 /// Success is 204 without a body.
 api_result no_content(const operation_result& result,
                       std::string_view missing = "NOT_FOUND");

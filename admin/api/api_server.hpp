@@ -131,4 +131,10 @@ private:
 /// The caller of a request as operations name it: `key billing at 192.0.2.7`.
 std::string caller_of(const api_request& request);
 
+/// The handler of a call that runs an operation without fields.
+template <class Op>
+api_result run_plain(api_server& api, const api_request& request) {
+  return to_api(api.run(request, Op{}));
+}
+
 } // namespace troupe::admin

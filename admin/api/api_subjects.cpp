@@ -3,7 +3,6 @@
 
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
-#include "admin/api/calls/calls_move.hpp"
 #include "admin/api/rules/calls.hpp"
 
 #include <vector>

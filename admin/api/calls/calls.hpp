@@ -35,6 +35,7 @@ std::span<const api_call> listener_calls();
 std::span<const api_call> load_rebalance_calls();
 std::span<const api_call> node_calls();
 std::span<const api_call> login_calls();
+std::span<const api_call> move_calls();
 std::span<const api_call> oidc_calls();
 std::span<const api_call> people_calls();
 std::span<const api_call> placement_calls();

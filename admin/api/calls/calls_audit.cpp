@@ -121,10 +121,6 @@ api_result list_entries(api_server& api, const api_request& request) {
   return to_api(api.run(request, std::move(wanted)));
 }
 
-api_result show_sizes(api_server& api, const api_request& request) {
-  return to_api(api.run(request, ops::show_audit_status{}));
-}
-
 api_result verify_chains(api_server& api, const api_request& request) {
   return to_api(
     api.run(request, ops::verify_audit{if_given(request, "anchor")}));
@@ -153,7 +149,7 @@ constexpr api_call calls[] = {
    .path = "/audit/status",
    .summary = "Show the limits and the size of the audit log",
    .access = api_access::audit,
-   .answer = &show_sizes,
+   .answer = &run_plain<ops::show_audit_status>,
    .outcomes = sizes},
   {.method = api_method::get,
    .path = "/audit/verify",

@@ -35,22 +35,15 @@ api_result list_backups(api_server& api, const api_request& request) {
 
 api_result start_backup(api_server& api, const api_request& request) {
   const auto& body = request.body.as_object();
-  auto reply = run_on_node(
+  return as_accepted(run_on_node(
     api, request, server::text_in(body, "node"),
     ops::start_backup{server::text_in(body, "name"),
-                      server::text_in(body, "allow_unencrypted") == "true"});
-  if (!reply)
-    return to_api(reply.error());
-  return {202, std::move(*reply)};
+                      server::text_in(body, "allow_unencrypted") == "true"}));
 }
 
 api_result delete_backup(api_server& api, const api_request& request) {
   return no_content(run_on_node(api, request, request.parameter("node"),
                                 ops::delete_backup{request.parameter("name")}));
-}
-
-api_result show_schedule(api_server& api, const api_request& request) {
-  return to_api(api.run(request, ops::show_backup_schedule{}));
 }
 
 constexpr api_field backup_fields[] = {
@@ -172,7 +165,7 @@ constexpr api_call calls[] = {
    .path = "/backup_schedule",
    .summary = "Show the backup schedule, its backups and its last failure",
    .access = api_access::read,
-   .answer = &show_schedule,
+   .answer = &run_plain<ops::show_backup_schedule>,
    .outcomes = scheduled},
 };
 

@@ -36,10 +36,6 @@ api_result run_for_node(api_server& api, const api_request& request, Op what) {
   return to_api(api.run(request, std::move(what)));
 }
 
-api_result list_drains(api_server& api, const api_request& request) {
-  return to_api(api.run(request, ops::list_drains{}));
-}
-
 api_result show_drain(api_server& api, const api_request& request) {
   return run_for_node(api, request, ops::show_drain{});
 }
@@ -55,10 +51,6 @@ api_result cancel_drain(api_server& api, const api_request& request) {
 api_result start_rebalance(api_server& api, const api_request& request) {
   return to_api(
     api.run(request, with_options<ops::rebalance_clients>(request)));
-}
-
-api_result cancel_rebalance(api_server& api, const api_request& request) {
-  return to_api(api.run(request, ops::cancel_rebalance{}));
 }
 
 constexpr api_field option_fields[] = {
@@ -131,7 +123,7 @@ constexpr api_call calls[] = {
    .path = "/cluster/drain",
    .summary = "Show the progress of drains and rebalances on all nodes",
    .access = api_access::read,
-   .answer = &list_drains,
+   .answer = &run_plain<ops::list_drains>,
    .outcomes = of_all,
    .strictness = api_strictness::lenient},
   {.method = api_method::get,
@@ -169,7 +161,7 @@ constexpr api_call calls[] = {
    .path = "/cluster/rebalance",
    .summary = "Cancel a rebalance",
    .access = api_access::change,
-   .answer = &cancel_rebalance,
+   .answer = &run_plain<ops::cancel_rebalance>,
    .outcomes = of_all},
 };
 

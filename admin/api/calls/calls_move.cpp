@@ -1,17 +1,14 @@
-#include "admin/api/calls/calls_move.hpp"
+// The calls about a move from another broker.
 
 #include "admin/api/api_errors.hpp"
 #include "admin/api/api_server.hpp"
+#include "admin/api/calls/calls.hpp"
 #include "admin/move/move_operations.hpp"
 
 namespace troupe::admin {
 
 namespace {
 namespace move_routes {
-
-api_result show(api_server& api, const api_request& request) {
-  return to_api(api.run(request, ops::show_move{}));
-}
 
 constexpr api_field branch_fields[] = {
   text("name", "The branch, as the lists name it").must(),
@@ -45,7 +42,7 @@ constexpr api_call calls[] = {
    .path = "/move",
    .summary = "Show how many devices of each branch are on which broker",
    .access = api_access::read,
-   .answer = &show,
+   .answer = &run_plain<ops::show_move>,
    .outcomes = shown},
 };
 

@@ -13,10 +13,6 @@ namespace troupe::admin {
 namespace {
 namespace placement_routes {
 
-api_result show_placement(api_server& api, const api_request& request) {
-  return to_api(api.run(request, ops::show_placement{}));
-}
-
 api_result set_replicas(api_server& api, const api_request& request) {
   const auto replicas = static_cast<std::uint32_t>(
     server::number_in(request.body.as_object(), "replicas"));
@@ -26,10 +22,6 @@ api_result set_replicas(api_server& api, const api_request& request) {
 api_result set_leader_zones(api_server& api, const api_request& request) {
   const auto zones = server::text_in(request.body.as_object(), "zones");
   return to_api(api.run(request, ops::set_leader_zones{zones}));
-}
-
-api_result show_split(api_server& api, const api_request& request) {
-  return to_api(api.run(request, ops::show_split{}));
 }
 
 /// The route has checked the types of the fields.
@@ -49,10 +41,7 @@ api_result split_shard(api_server& api, const api_request& request) {
     return api_result::failure(400, "BAD_REQUEST",
                                "confirm has to be true; POST /cluster/split/"
                                "preview shows what a split changes");
-  auto reply = api.run(request, read_split<ops::split_shard>(request));
-  if (!reply)
-    return to_api(reply.error());
-  return {202, std::move(*reply)};
+  return as_accepted(api.run(request, read_split<ops::split_shard>(request)));
 }
 
 constexpr api_field detail_fields[] = {
@@ -170,7 +159,7 @@ constexpr api_call calls[] = {
    .path = "/cluster/placement",
    .summary = "Show the nodes of each shard, and the replicas that are moving",
    .access = api_access::read,
-   .answer = &show_placement,
+   .answer = &run_plain<ops::show_placement>,
    .outcomes = shown,
    .strictness = api_strictness::lenient},
   {.method = api_method::put,
@@ -192,7 +181,7 @@ constexpr api_call calls[] = {
    .path = "/cluster/split",
    .summary = "Show the number of shards, and the progress of a split",
    .access = api_access::read,
-   .answer = &show_split,
+   .answer = &run_plain<ops::show_split>,
    .outcomes = split_shown},
   {.method = api_method::post,
    .path = "/cluster/split/preview",

@@ -12,22 +12,6 @@ namespace troupe::admin {
 namespace {
 namespace site_routes {
 
-/// The work goes on after the response.
-api_result as_accepted(operation_result&& result) {
-  auto response = to_api(std::move(result));
-  if (response.status == 200)
-    response.status = 202;
-  return response;
-}
-
-api_result show_sites(api_server& api, const api_request& request) {
-  return to_api(api.run(request, ops::show_sites{}));
-}
-
-api_result check_site(api_server& api, const api_request& request) {
-  return to_api(api.run(request, ops::check_site{}));
-}
-
 api_result switch_site(api_server& api, const api_request& request) {
   const auto site = server::text_in(request.body.as_object(), "site");
   if (const auto* force = request.body.as_object().if_contains("force");
@@ -38,10 +22,6 @@ api_result switch_site(api_server& api, const api_request& request) {
 
 api_result cancel_switch(api_server& api, const api_request& request) {
   return as_accepted(api.run(request, ops::cancel_site_switch{}));
-}
-
-api_result preview_promotion(api_server& api, const api_request& request) {
-  return to_api(api.run(request, ops::preview_promotion{}));
 }
 
 api_result promote_site(api_server& api, const api_request& request) {
@@ -170,13 +150,13 @@ constexpr api_call calls[] = {
    .path = "/sites",
    .summary = "Show the active site and the standby site's recovery point",
    .access = api_access::read,
-   .answer = &show_sites,
+   .answer = &run_plain<ops::show_sites>,
    .outcomes = shown},
   {.method = api_method::post,
    .path = "/sites/check",
    .summary = "Compare the sites, and try the connectors from the standby site",
    .access = api_access::change,
-   .answer = &check_site,
+   .answer = &run_plain<ops::check_site>,
    .outcomes = examined,
    .pool = api_pool::probes},
   {.method = api_method::post,
@@ -196,7 +176,7 @@ constexpr api_call calls[] = {
    .path = "/sites/promotion",
    .summary = "Preview the promotion of the node that answers",
    .access = api_access::read,
-   .answer = &preview_promotion,
+   .answer = &run_plain<ops::preview_promotion>,
    .outcomes = previewed},
   {.method = api_method::post,
    .path = "/sites/promotion",

@@ -11,10 +11,6 @@ namespace troupe::admin {
 namespace {
 namespace upgrade_routes {
 
-api_result show_version(api_server& api, const api_request& request) {
-  return to_api(api.run(request, ops::show_version{}));
-}
-
 api_result finalize(api_server& api, const api_request& request) {
   auto reply = api.run(request, ops::finalize_upgrade{});
   if (!reply)
@@ -23,15 +19,8 @@ api_result finalize(api_server& api, const api_request& request) {
   return {status, std::move(*reply)};
 }
 
-api_result show_verification(api_server& api, const api_request& request) {
-  return to_api(api.run(request, ops::show_verification{}));
-}
-
 api_result start_verification(api_server& api, const api_request& request) {
-  auto reply = api.run(request, ops::start_verification{});
-  if (!reply)
-    return to_api(reply.error());
-  return {202, std::move(*reply)};
+  return as_accepted(api.run(request, ops::start_verification{}));
 }
 
 constexpr api_field node_fields[] = {
@@ -118,7 +107,7 @@ constexpr api_call calls[] = {
    .path = "/cluster/version",
    .summary = "Show the cluster version and the state of an upgrade",
    .access = api_access::read,
-   .answer = &show_version,
+   .answer = &run_plain<ops::show_version>,
    .outcomes = version_shown,
    .strictness = api_strictness::lenient},
   {.method = api_method::post,
@@ -132,7 +121,7 @@ constexpr api_call calls[] = {
    .path = "/cluster/verify",
    .summary = "Show whether the replicas of each shard are equal",
    .access = api_access::read,
-   .answer = &show_verification,
+   .answer = &run_plain<ops::show_verification>,
    .outcomes = verification_shown,
    .strictness = api_strictness::lenient},
   {.method = api_method::post,

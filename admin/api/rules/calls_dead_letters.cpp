@@ -110,10 +110,6 @@ std::optional<std::uint64_t> number_in_body(const api_request& request,
   return value->to_number<std::uint64_t>();
 }
 
-api_result list_queues(api_server& api, const api_request& request) {
-  return to_api(api.run(request, ops::list_dead_letter_queues{}));
-}
-
 api_result list_letters(api_server& api, const api_request& request) {
   return to_api(api.run(
     request, ops::list_dead_letters{request.parameter("queue"),
@@ -169,7 +165,7 @@ constexpr api_call calls[] = {
    .path = "/dead_letters",
    .summary = "List the queues of dead letters",
    .access = api_access::read,
-   .answer = &list_queues,
+   .answer = &run_plain<ops::list_dead_letter_queues>,
    .outcomes = queues_outcomes,
    .strictness = api_strictness::lenient},
   {.method = api_method::get,
