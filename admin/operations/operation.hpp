@@ -29,6 +29,10 @@ using operation_result = base::result<boost::json::value>;
 /// `after`, and perhaps with `before`.
 inline constexpr std::string_view audited_member = "audited";
 
+/// For replies: null stands for an empty text, and for the time 0.
+boost::json::value text_or_null(const std::string& text);
+boost::json::value time_or_null(std::int64_t ms);
+
 /// How the nodes of a cluster share an operation. Any operation can also be
 /// sent to one node by name.
 enum class operation_scope : std::uint8_t {
@@ -114,7 +118,7 @@ struct operation_adapter {
 class operation {
 public:
   template <class Op>
-  requires std::is_same_v<decltype(Op::traits), const operation_traits>
+    requires std::is_same_v<decltype(Op::traits), const operation_traits>
   operation(Op request) // NOLINT: every struct of `ops` is an operation
     : operation(operation_adapter<Op>::type, new Op(std::move(request))) {}
 

@@ -99,15 +99,14 @@ key_scopes scopes_of_key(api_server& api, const std::string& name) {
 api_result show_caller(api_server& api, const api_request& request) {
   const auto& who = request.who;
   const bool is_key = who.as == api_caller::kind::key;
-  json::object caller{
-    {"kind", is_key                               ? "key"
-             : who.as == api_caller::kind::person ? "user"
-                                                  : "anonymous"},
-    {"name", who.name},
-    {"role", role_text(who.role, who.tenant)},
-    {"namespace",
-     who.tenant.empty() ? json::value(nullptr) : json::value(who.tenant)},
-    {"payloads", who.sees_payloads}};
+  json::object caller{{"kind", is_key ? "key"
+                               : who.as == api_caller::kind::person
+                                 ? "user"
+                                 : "anonymous"},
+                      {"name", who.name},
+                      {"role", role_text(who.role, who.tenant)},
+                      {"namespace", text_or_null(who.tenant)},
+                      {"payloads", who.sees_payloads}};
   if (!who.display_name.empty())
     caller["display_name"] = who.display_name;
   if (const auto scopes = is_key ? scopes_of_key(api, who.name) : std::nullopt)

@@ -25,10 +25,6 @@ const char* version_name(protocol::protocol_version x) {
   return "5.0";
 }
 
-json::value text_or_null(const std::string& x) {
-  return x.empty() ? json::value(nullptr) : json::value(x);
-}
-
 /// Of a session without a client only its name and its user's are known.
 bool takes_away(const operations::client_query& x) {
   auto names = x;

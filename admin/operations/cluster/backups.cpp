@@ -33,10 +33,6 @@ base::result<void> check_encryption(const operation_context& context,
 boost::json::value describe_backup(const server::backup_status& status,
                                    const operation_context& context) {
   using stage = server::backup_status::stage;
-  const auto time_or_null = [](std::int64_t ms) {
-    return ms == 0 ? boost::json::value(nullptr)
-                   : boost::json::value(base::print_time(ms));
-  };
   const auto& path = status.directory;
   const auto percent =
     status.at == stage::done

@@ -75,8 +75,7 @@ json::object cluster_object_of(const view::node& x, std::int64_t wall_ms) {
       {"round_trip_us", one.round_trip.count()},
       {"waiting_bytes", one.waiting},
       {"connections", one.connections},
-      {"last_end", one.last_end.text.empty() ? json::value(nullptr)
-                                             : json::value(one.last_end.text)}};
+      {"last_end", text_or_null(one.last_end.text)}};
   }
   made["links"] = std::move(lanes);
   return made;

@@ -33,10 +33,6 @@ base::error not_clustered() {
                   "it has no standby site");
 }
 
-json::value or_null(const std::string& text) {
-  return text.empty() ? json::value(nullptr) : json::value(text);
-}
-
 void add_lag(json::object& row, std::optional<std::chrono::milliseconds> lag) {
   row["lag_ms"] = nullptr;
   row["recovery_point"] = nullptr;
@@ -94,7 +90,7 @@ json::value status_of(const control_context& context) {
   const auto lag_max = context.broker.settings().cluster.standby_max_lag;
   json::object reply{{"node", here},
                      {"site", nullptr},
-                     {"active_site", or_null(record.active)},
+                     {"active_site", text_or_null(record.active)},
                      {"standby_site", nullptr},
                      {"lag_max_ms", lag_max.count()},
                      {"switch", nullptr},
@@ -116,9 +112,9 @@ json::value status_of(const control_context& context) {
   for (const auto& site : status.sites)
     for (const auto& node : site.nodes) {
       if (node.name == here)
-        reply["site"] = or_null(site.name);
+        reply["site"] = text_or_null(site.name);
       json::object row{{"node", node.name},
-                       {"site", or_null(site.name)},
+                       {"site", text_or_null(site.name)},
                        {"role", role_of(node, &site == standby)},
                        {"up", node.is_up}};
       add_lag(row, node.lag);

@@ -48,8 +48,7 @@ show_verification::run(const operation_context& context) const {
   const auto last = server::last_verification(context.node.shared());
   reply["last"] = last ? describe_verification(*last) : json::value(nullptr);
   const auto failure = context.services.verification->failure();
-  reply["error"] =
-    failure.empty() ? json::value(nullptr) : json::value(failure);
+  reply["error"] = text_or_null(failure);
   return json::value(std::move(reply));
 }
 

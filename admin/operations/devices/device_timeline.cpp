@@ -95,14 +95,10 @@ boost::json::object event_view(const actors::device_catalog& catalog,
   boost::json::object view;
   view["time"] = actors::utc_of(event.at_ms);
   view["event"] = devices::name_of(event.kind);
-  const auto add = [&view](std::string_view key, const std::string& text) {
-    view[key] =
-      text.empty() ? boost::json::value(nullptr) : boost::json::value(text);
-  };
-  add("subject", event.subject);
-  add("status", event.status);
-  add("reason", event.reason);
-  add("address", event.address);
+  view["subject"] = text_or_null(event.subject);
+  view["status"] = text_or_null(event.status);
+  view["reason"] = text_or_null(event.reason);
+  view["address"] = text_or_null(event.address);
   auto& details = view["details"].emplace_object();
   for (const auto& detail : event.details)
     details[detail.first] = detail.second;

@@ -1,8 +1,10 @@
 #include "admin/operations/devices/device_view.hpp"
 
+#include "admin/operations/operation.hpp"
 #include "base/secrets.hpp"
 #include "base/time_text.hpp"
 #include "config/text.hpp"
+#include "devices/events.hpp"
 
 #include <boost/json.hpp>
 
@@ -12,20 +14,6 @@ namespace json = boost::json;
 
 namespace {
 namespace registry_views {
-
-json::value text_or_null(const std::string& text) {
-  return text.empty() ? json::value(nullptr) : json::value(text);
-}
-
-json::value time_or_null(std::int64_t ms) {
-  return ms == 0 ? json::value(nullptr) : json::value(base::print_time(ms));
-}
-
-const char* status_name(devices::presence_status status) {
-  if (status == devices::presence_status::never)
-    return "never";
-  return status == devices::presence_status::online ? "online" : "offline";
-}
 
 const char* type_name(devices::credential_type type) {
   if (type == devices::credential_type::secret)
@@ -59,7 +47,6 @@ json::value group_id_view(std::string_view id) {
 json::object kind_view(const actors::device_catalog& catalog,
                        const devices::device_kind& kind,
                        std::string_view tenant) {
-  using registry_views::text_or_null;
   boost::system::error_code error;
   const auto rules = json::parse(kind.acl, error);
   json::object schemas;
@@ -118,16 +105,14 @@ json::object credential_view(const devices::credential& credential) {
   view["id"] = credential.id;
   view["type"] = registry_views::type_name(credential.type);
   if (credential.type == devices::credential_type::certificate)
-    view["fingerprint"] = registry_views::text_or_null(credential.value);
-  view["created_at"] = registry_views::time_or_null(credential.created_at_ms);
+    view["fingerprint"] = text_or_null(credential.value);
+  view["created_at"] = time_or_null(credential.created_at_ms);
   view["pending"] = credential.is_pending;
   return view;
 }
 
 json::object device_view(const actors::device_catalog& catalog,
                          const devices::device& device) {
-  using registry_views::text_or_null;
-  using registry_views::time_or_null;
   const auto& settings = device.settings;
   const auto& presence = device.presence;
   json::object attributes;
@@ -150,7 +135,7 @@ json::object device_view(const actors::device_catalog& catalog,
   view["certificate"] = nullptr;
   if (device.certificate)
     view["certificate"] = certificate_view(*device.certificate);
-  view["status"] = registry_views::status_name(presence.status);
+  view["status"] = devices::name_of(presence.status);
   view["missing"] = presence.missing;
   view["connected_at"] = time_or_null(presence.connected_at_ms);
   view["disconnected_at"] = time_or_null(presence.disconnected_at_ms);

@@ -7,6 +7,7 @@
 #include "admin/operations/devices/device_view.hpp"
 #include "admin/operations/devices/shadow_values.hpp"
 #include "admin/operations/field_codec.hpp"
+#include "admin/operations/operation.hpp"
 #include "base/time_text.hpp"
 #include "config/text.hpp"
 #include "devices/job_approval.hpp"
@@ -31,11 +32,6 @@ constexpr std::string_view count_names[devices::execution_status_count] = {
   "rejected", "timed_out",   "canceled",  "removed"};
 /// A list of 10,000 names would displace many entries of the audit log.
 constexpr std::size_t audited_names_max = 100;
-
-json::value moment(std::int64_t at_ms) {
-  return at_ms == 0 ? json::value(nullptr)
-                    : json::value(base::print_time(at_ms));
-}
 
 json::value percent(std::uint32_t share) {
   return server::number_of(share / 100.0);
@@ -164,7 +160,7 @@ json::value approval(const devices::job& subject) {
     fields["first_approved_by"] = given.first_approvers.front();
   if (!given.approved_by.empty()) {
     fields["approved_by"] = given.approved_by;
-    fields["approved_at"] = moment(given.approved_at_ms);
+    fields["approved_at"] = time_or_null(given.approved_at_ms);
   }
   return json::value(std::move(fields));
 }
@@ -236,8 +232,8 @@ json::object job_viewer::view(const devices::job& subject, job_detail detail) {
   if (has_silent_shard_ && !subject.final_counts)
     fields["counts_incomplete"] = true;
   job_output::add_settings(fields, subject);
-  fields["created_at"] = job_output::moment(subject.created_at_ms);
-  fields["ended_at"] = job_output::moment(subject.ended_at_ms);
+  fields["created_at"] = time_or_null(subject.created_at_ms);
+  fields["ended_at"] = time_or_null(subject.ended_at_ms);
   return fields;
 }
 
@@ -273,16 +269,16 @@ json::object execution_view(const devices::execution& subject,
   fields["version"] = subject.version;
   if (with_details)
     fields["status_details"] = job_output::details(subject.details);
-  fields["queued_at"] = job_output::moment(subject.queued_at_ms);
-  fields["started_at"] = job_output::moment(subject.started_at_ms);
-  fields["updated_at"] = job_output::moment(subject.updated_at_ms);
+  fields["queued_at"] = time_or_null(subject.queued_at_ms);
+  fields["started_at"] = time_or_null(subject.started_at_ms);
+  fields["updated_at"] = time_or_null(subject.updated_at_ms);
   auto& attempts = fields["failed_attempts"].emplace_array();
   for (const auto& earlier : subject.earlier) {
     json::object attempt;
     attempt["status"] = devices::name_of(earlier.status);
     if (with_details)
       attempt["status_details"] = job_output::details(earlier.details);
-    attempt["ended_at"] = job_output::moment(earlier.ended_at_ms);
+    attempt["ended_at"] = time_or_null(earlier.ended_at_ms);
     attempts.emplace_back(std::move(attempt));
   }
   return fields;

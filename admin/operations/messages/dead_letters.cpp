@@ -35,7 +35,7 @@ rules::sinks::rule_service& rule_service_of(const operation_context& context) {
     [](server::broker& broker) { return &broker.rules(); });
 }
 
-json::value text_or_null(std::string_view text) {
+json::value printable_or_null(std::string_view text) {
   return text.empty() ? json::value(nullptr)
                       : json::value(server::printable(text));
 }
@@ -55,14 +55,14 @@ json::object row_of_letter(const rules::sinks::dead_letter& letter,
                  ? letter.reason
                  : "The reason may quote the payload, so it is shown "
                    "only to callers who may see payloads."},
-    {"rule", text_or_null(letter.rule)},
+    {"rule", printable_or_null(letter.rule)},
     {"topic",
      server::printable(from.subject.empty() ? message.topic() : from.subject)},
-    {"clientid", text_or_null(from.client_id)},
+    {"clientid", printable_or_null(from.client_id)},
     {"receiver",
-     text_or_null(letter.kind == rules::sinks::dead_letter_kind::session
-                    ? std::string_view{letter.name}
-                    : std::string_view{})},
+     printable_or_null(letter.kind == rules::sinks::dead_letter_kind::session
+                         ? std::string_view{letter.name}
+                         : std::string_view{})},
     {"qos", static_cast<int>(message.qos())},
     {"item", letter.first_item + 1},
     {"payload_bytes", payload.size()}};

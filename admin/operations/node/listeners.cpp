@@ -45,22 +45,15 @@ json::object listener_object(const actors::node::known_listener& x) {
           {"name", x.of.name},
           {"running", !x.address.empty()},
           {"bind", x.of.bind},
-          {"address",
-           x.address.empty() ? json::value(nullptr) : json::value(x.address)},
+          {"address", text_or_null(x.address)},
           {"current_connections", x.connections},
           {"max_connections", limit_or_infinity(x.of.max_connections)},
           {"max_conn_rate", rate_or_infinity(x.of.max_conn_rate)},
           {"messages_rate", rate_or_infinity(x.of.messages_rate)},
           {"bytes_rate", rate_or_infinity(x.of.bytes_rate)},
-          {"max_packet_size", limits.max_packet_size
-                                ? json::value(*limits.max_packet_size)
-                                : json::value(nullptr)},
-          {"max_inflight", limits.max_inflight
-                             ? json::value(*limits.max_inflight)
-                             : json::value(nullptr)},
-          {"max_qos_allowed", limits.max_qos_allowed
-                                ? json::value(*limits.max_qos_allowed)
-                                : json::value(nullptr)},
+          {"max_packet_size", field_codec::encode(limits.max_packet_size)},
+          {"max_inflight", field_codec::encode(limits.max_inflight)},
+          {"max_qos_allowed", field_codec::encode(limits.max_qos_allowed)},
           {"mountpoint", x.of.mountpoint},
           {"namespace", x.of.tenant},
           {"enable_authn", x.of.authentication},

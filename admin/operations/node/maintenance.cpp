@@ -14,16 +14,12 @@ namespace json = boost::json;
 
 namespace {
 
-json::value value_or_null(const std::optional<std::string>& x) {
-  return x ? json::value(*x) : json::value(nullptr);
-}
-
 json::array change_rows(const std::vector<config::changed>& all) {
   json::array rows;
   for (const auto& x : all)
     rows.push_back(json::object{{"key", x.key},
-                                {"before", value_or_null(x.before)},
-                                {"after", value_or_null(x.after)},
+                                {"before", field_codec::encode(x.before)},
+                                {"after", field_codec::encode(x.after)},
                                 {"takes_effect", x.when == config::reload::hot
                                                    ? "at reload"
                                                    : "at restart"}});

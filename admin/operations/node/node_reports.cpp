@@ -140,9 +140,7 @@ json::value refusal_rows(
     auto row = details_of(refusal);
     row["node"] = context.node.options().name;
     row["refused_at"] = base::print_time(base::wall_ms() - age.count());
-    row["username"] = refusal.user_name.empty()
-                        ? json::value(nullptr)
-                        : json::value(refusal.user_name);
+    row["username"] = text_or_null(refusal.user_name);
     row["peername"] = refusal.peer;
     row["reason"] = refusal.why;
     row["count"] = refusal.times;
@@ -305,7 +303,7 @@ operation_result list_backlog::run(const operation_context& context) const {
       {"clientid", x.client_id.empty()
                      ? json::value(nullptr)
                      : json::value(shard::shown_holder(x.client_id))},
-      {"group", x.group.empty() ? json::value(nullptr) : json::value(x.group)},
+      {"group", text_or_null(x.group)},
       {"shard", x.shard},
       {"filter", x.filter},
       {"messages", x.messages},

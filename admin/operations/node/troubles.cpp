@@ -48,10 +48,6 @@ void describe(json::object& row, const actors::client_info& x) {
   row["ip_address"] = x.peer.substr(0, x.peer.rfind(':'));
 }
 
-json::value string_or_null(const std::string& text) {
-  return text.empty() ? json::value(nullptr) : json::value(text);
-}
-
 struct refusal_cause {
   std::string_view name;
   std::string_view advice;
@@ -131,14 +127,14 @@ json::object finished(entry&& x) {
 } // namespace
 
 json::object refusal_details(const server::recent_refusals::refusal& x) {
-  return {{"authenticator", string_or_null(x.by)}, {"cause", cause_of(x).name}};
+  return {{"authenticator", text_or_null(x.by)}, {"cause", cause_of(x).name}};
 }
 
 json::object denial_details(const server::recent_refusals::refusal& x) {
   return {{"action", x.is_publish ? "publish" : "subscribe"},
           {"topic", x.topic},
-          {"source", string_or_null(x.by)},
-          {"rule", string_or_null(x.rule)}};
+          {"source", text_or_null(x.by)},
+          {"rule", text_or_null(x.rule)}};
 }
 
 std::vector<trouble_reason> reasons_of(const actors::client_info& x,
