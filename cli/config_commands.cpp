@@ -120,10 +120,8 @@ int diff_config(const config::sources& from, const std::string& a,
     return print_problems(problems);
   const auto answer =
     admin::ops::diff_answer(config::diff(both[0].values, both[1].values));
-  const auto text =
-    as_json ? server::printable_json(boost::json::serialize(answer)) + '\n'
-            : admin::print_diff(answer);
-  std::fputs(text.c_str(), stdout);
+  std::fputs(admin::answer_text(answer, as_json, admin::print_diff).c_str(),
+             stdout);
   return server::exit_success;
 }
 

@@ -146,6 +146,10 @@ ctl_failure to_failure(const base::error& error,
 /// the process `troupe ctl`.
 std::string ctl_reply(ctl_answer&& answer);
 
+/// One line of JSON, or what `print` makes of the answer.
+std::string answer_text(const boost::json::value& answer, bool as_json,
+                        std::string (*print)(const boost::json::value&));
+
 /// Prints why there is no answer. @returns the exit code
 int tell_failure(const ctl_failure& why);
 

@@ -99,9 +99,7 @@ int replay_to_end(const ctl_exchange& ask, const json::object& with,
     // Letters that have failed again are behind this id.
     asked["up_to"] = server::text_in(total, "up_to");
   } while (server::number_in(total, "remaining") != 0);
-  const auto text = as_json
-                      ? server::printable_json(json::serialize(total)) + '\n'
-                      : print_replayed(total);
+  const auto text = answer_text(total, as_json, print_replayed);
   std::fwrite(text.data(), 1, text.size(), stdout);
   return server::number_in(total, "failed") == 0 ? server::exit_success
                                                  : server::exit_failure;

@@ -27,12 +27,6 @@ bool write_out(std::string_view text) {
   return std::fwrite(text.data(), 1, text.size(), stdout) == text.size();
 }
 
-void write_answer(const json::value& answer, bool as_json,
-                  std::string (*print)(const json::value&)) {
-  write_out(as_json ? server::printable_json(json::serialize(answer)) + '\n'
-                    : print(answer));
-}
-
 void add_counts(server::table& to, std::string title, const json::value& row) {
   const auto& counts = row.at("counts").as_object();
   to.add({std::move(title), text_in(counts, "total"), text_in(counts, "online"),
@@ -93,7 +87,7 @@ int list_page(const ctl_exchange& ask, const json::object& with, bool as_json) {
     if (rows.size() >= limit || !meta.contains("cursor")) {
       meta["limit"] = limit;
       page.at("data") = std::move(rows);
-      write_answer(std::get<json::value>(got), as_json, &print_list);
+      write_out(answer_text(std::get<json::value>(got), as_json, &print_list));
       return server::exit_success;
     }
     asked["cursor"] = text_in(meta, "cursor");
@@ -196,7 +190,7 @@ int import_to_end(const ctl_exchange& ask, const json::object& with,
     if (shows_progress)
       std::fputs((text_in(report, "percent") + " %\r").c_str(), stderr);
   }
-  write_answer(json::value(report), as_json, &print_import);
+  write_out(answer_text(json::value(report), as_json, &print_import));
   if (const auto state = text_in(report, "state"); state != "done")
     return tell_failure(
       {server::exit_failure,

@@ -125,8 +125,7 @@ int drain_until_safe(const ctl_exchange& ask, const json::object& with,
     const auto& got = std::get<json::value>(answer);
     const auto next = server::text_in(got.as_object(), "next");
     if (next == "stop") {
-      show_now(as_json ? server::printable_json(json::serialize(got)) + '\n'
-                       : print_drain(got));
+      show_now(answer_text(got, as_json, print_drain));
       return server::exit_success;
     }
     if (next == "drain")
@@ -205,8 +204,7 @@ int follow_drain(const ctl_exchange& ask, const json::object& with,
                           && !has_succeeded(status, donors)
                           && ++doubts < doubts_max;
     if (!waits || (!active && !in_doubt) || expired) {
-      show_now(as_json ? server::printable_json(json::serialize(got)) + '\n'
-                       : print_drain(got));
+      show_now(answer_text(got, as_json, print_drain));
       if (waits && active)
         return tell_failure({server::exit_unavailable,
                              "the time of --timeout has passed, and the work "

@@ -118,10 +118,7 @@ int preview_to_end(const ctl_exchange& ask, const json::object& with,
       page.at("count") = count;
       page.at("outside_stages") = outside_stages;
       page.at("data") = std::move(rows);
-      const auto text =
-        as_json ? server::printable_json(json::serialize(answer)) + '\n'
-                : print_preview(answer);
-      std::fputs(text.c_str(), stdout);
+      std::fputs(answer_text(answer, as_json, print_preview).c_str(), stdout);
       return server::exit_success;
     }
     asked["cursor"] = server::text_in(meta, "cursor");

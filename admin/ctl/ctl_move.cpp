@@ -88,14 +88,6 @@ std::string print_branches(const json::value& answer) {
          + (other != nullptr ? print_other_broker(other->as_object()) : "");
 }
 
-void write_reply(const json::value& answer, bool as_json,
-                 std::string (*print)(const json::value&)) {
-  const auto text = as_json
-                      ? server::printable_json(json::serialize(answer)) + '\n'
-                      : print(answer);
-  std::fputs(text.c_str(), stdout);
-}
-
 template <bool Takes>
 int hand_over_list(const ctl_exchange& ask, const json::object& with,
                    bool as_json) try {
@@ -109,7 +101,7 @@ int hand_over_list(const ctl_exchange& ask, const json::object& with,
   auto report = run.go_through_branches();
   if (!saved.empty())
     report["saved"] = saved;
-  write_reply(report, as_json, print_report);
+  std::fputs(answer_text(report, as_json, print_report).c_str(), stdout);
   if (number_in(report, "failed") != 0)
     return tell_failure(
       {server::exit_failure,
@@ -149,7 +141,7 @@ int show_branches(const ctl_exchange& ask, const json::object& with,
   auto status = reply_to({});
   if (status.at("configured") == true)
     status.as_object()["other_broker"] = reply_to({{"step", "probe"}});
-  write_reply(status, as_json, print_branches);
+  std::fputs(answer_text(status, as_json, print_branches).c_str(), stdout);
   return server::exit_success;
 } catch (const ctl_failure& why) {
   return tell_failure(why);

@@ -144,6 +144,12 @@ std::string ctl_reply(ctl_answer&& answer) {
   return json::serialize(made);
 }
 
+std::string answer_text(const json::value& answer, bool as_json,
+                        std::string (*print)(const json::value&)) {
+  return as_json ? server::printable_json(json::serialize(answer)) + '\n'
+                 : print(answer);
+}
+
 int tell_failure(const ctl_failure& why) {
   // Problems stand on lines of their own.
   std::string text = "troupe: ";

@@ -129,10 +129,7 @@ int report_check(const ctl_exchange& ask, const json::object& with,
   if (const auto* why = std::get_if<ctl_failure>(&answer))
     return tell_failure(*why);
   const auto& found = std::get<json::value>(answer);
-  const auto text = as_json
-                      ? server::printable_json(json::serialize(found)) + '\n'
-                      : print_check(found);
-  std::fputs(text.c_str(), stdout);
+  std::fputs(answer_text(found, as_json, print_check).c_str(), stdout);
   return found.at("ready").as_bool() ? server::exit_success
                                      : server::exit_failure;
 }

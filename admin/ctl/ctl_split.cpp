@@ -20,10 +20,7 @@ namespace json = boost::json;
 namespace {
 
 int show_split_answer(const json::value& answer, bool as_json) {
-  const auto text = as_json
-                      ? server::printable_json(json::serialize(answer)) + '\n'
-                      : print_split(answer);
-  std::fputs(text.c_str(), stdout);
+  std::fputs(answer_text(answer, as_json, print_split).c_str(), stdout);
   std::fflush(stdout);
   return server::exit_success;
 }

@@ -39,7 +39,7 @@ std::string part(const json::value& answer, std::string_view key,
       server::text_in(x, key == "topics" ? "topic" : "clientid");
     rows.add({name, column == "bytes_per_second"
                       ? server::print_bytes(static_cast<std::uint64_t>(
-                        std::max(0.0, std::stod(rate_in(x, column)))))
+                          std::max(0.0, std::stod(rate_in(x, column)))))
                       : rate_in(x, column)});
   }
   return rows.text() + '\n';
@@ -74,7 +74,7 @@ volatile std::sig_atomic_t interrupted = 0;
 class keyboard {
 public:
   keyboard() : is_one_(::isatty(STDIN_FILENO) != 0) {
-    struct sigaction end {};
+    struct sigaction end{};
     end.sa_handler = [](int) { interrupted = 1; };
     ::sigaction(SIGINT, &end, nullptr);
     ::sigaction(SIGTERM, &end, nullptr);
@@ -148,8 +148,7 @@ int watch_top(const ctl_exchange& ask, const json::object& with, bool as_json) {
     if (const auto* why = std::get_if<ctl_failure>(&got))
       return tell_failure(*why);
     const auto& answer = std::get<json::value>(got);
-    auto text = as_json ? server::printable_json(json::serialize(answer)) + '\n'
-                        : print_top(answer);
+    auto text = answer_text(answer, as_json, print_top);
     if (screen)
       text = "\x1b[H\x1b[2J" + cut("press q to quit\n\n" + text);
     std::fwrite(text.data(), 1, text.size(), stdout);

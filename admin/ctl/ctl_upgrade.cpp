@@ -62,10 +62,7 @@ int follow_verification(const ctl_exchange& ask, const json::object& with,
       return tell_failure(*why);
     const auto& got = std::get<json::value>(answer);
     if (!starts || got.at("running").is_null()) {
-      const auto text = as_json
-                          ? server::printable_json(json::serialize(got)) + '\n'
-                          : print_verification(got);
-      std::fputs(text.c_str(), stdout);
+      std::fputs(answer_text(got, as_json, print_verification).c_str(), stdout);
       return exit_code_of_verification(got.as_object(), starts);
     }
     request[last_result_key] = "true";
