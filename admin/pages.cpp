@@ -5,6 +5,7 @@
 #include <boost/json.hpp>
 
 #include <algorithm>
+#include <ranges>
 
 namespace troupe::admin {
 
@@ -12,12 +13,9 @@ namespace {
 
 /// Whether `query` has the parameter `name=value`.
 bool has_parameter(std::string_view query, std::string_view wanted) {
-  while (!query.empty()) {
-    const auto end = query.find('&');
-    if (query.substr(0, end) == wanted)
+  for (const auto parameter : std::views::split(query, '&'))
+    if (std::string_view{parameter} == wanted)
       return true;
-    query.remove_prefix(end == std::string_view::npos ? query.size() : end + 1);
-  }
   return false;
 }
 

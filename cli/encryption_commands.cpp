@@ -167,9 +167,7 @@ int show_encryption(const config::settings& settings,
       if (id == keys->active().id)
         status = "active";
     }
-    boost::json::array names;
-    for (const auto& name : backups[id])
-      names.emplace_back(name);
+    auto names = boost::json::value_from(backups[id]);
     listed.push_back(boost::json::object{{"id", id},
                                          {"cipher", cipher},
                                          {"status", status},

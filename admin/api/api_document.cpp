@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <ranges>
 
 namespace troupe::admin {
 
@@ -94,12 +95,8 @@ json::object schema_of_one(const api_field& x, direction way) {
     made["maxProperties"] = x.items_max;
   if (!x.choices.empty()) {
     json::array all;
-    auto rest = x.choices;
-    while (!rest.empty()) {
-      const auto end = rest.find('|');
-      all.emplace_back(rest.substr(0, end));
-      rest.remove_prefix(end == std::string_view::npos ? rest.size() : end + 1);
-    }
+    for (const auto choice : std::views::split(x.choices, '|'))
+      all.emplace_back(std::string_view{choice});
     made["enum"] = std::move(all);
   }
   const bool is_text = x.type == api_type::text;

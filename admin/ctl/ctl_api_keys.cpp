@@ -5,6 +5,8 @@
 #include "server/text/table.hpp"
 #include "server/text/text.hpp"
 
+#include <fmt/format.h>
+
 namespace troupe::admin {
 
 namespace json = boost::json;
@@ -12,11 +14,7 @@ namespace json = boost::json;
 namespace {
 
 std::string comma_list(const json::object& key, std::string_view field) {
-  std::string text;
-  if (const auto* list = key.if_contains(field))
-    for (const auto& entry : list->as_array())
-      text.append(text.empty() ? "" : ",").append(entry.as_string());
-  return text;
+  return fmt::to_string(fmt::join(server::texts_in(key, field), ","));
 }
 
 } // namespace

@@ -22,8 +22,7 @@ std::string client_address(const http_request& request,
 page_origin origin_of(const http_request& request,
                       std::span<const std::string> allowed_origins) {
   const auto origin = request.headers.find("Origin");
-  if (std::find(allowed_origins.begin(), allowed_origins.end(), origin)
-      != allowed_origins.end())
+  if (std::ranges::contains(allowed_origins, origin))
     return page_origin::own;
   // `none` is an address that the user typed, or a bookmark.
   if (const auto site = request.headers.find("Sec-Fetch-Site"); !site.empty())

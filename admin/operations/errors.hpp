@@ -45,4 +45,10 @@ inline std::string log_word(std::string_view text) {
   return server::one_word(server::shortened(text, 256));
 }
 
+/// A name and its tenant, as `troupe ctl` takes them.
+inline std::string log_name(std::string_view name, std::string_view tenant) {
+  return log_word(name)
+         + (tenant.empty() ? "" : " --namespace " + log_word(tenant));
+}
+
 } // namespace troupe::admin::ops

@@ -84,18 +84,8 @@ std::chrono::milliseconds seconds_in(const json::object& from, const char* name,
   return std::chrono::seconds{x == nullptr ? otherwise : x->as_int64()};
 }
 
-std::vector<std::string> ids_in(const json::object& from) {
-  std::vector<std::string> all;
-  for (const auto& x : from.at("ids").as_array())
-    all.emplace_back(x.as_string().data(), x.as_string().size());
-  return all;
-}
-
-api_result unknown(std::vector<std::string>&& ids) {
-  json::array all;
-  for (auto& x : ids)
-    all.emplace_back(std::move(x));
-  return json::value(json::object{{"unknown", std::move(all)}});
+api_result unknown(const std::vector<std::string>& ids) {
+  return json::value(json::object{{"unknown", json::value_from(ids)}});
 }
 
 /// The name of the group as the broker knows it.
@@ -261,7 +251,7 @@ std::optional<api_result> settle_elsewhere(api_server& api,
     return to_api(absent_from(all, {}));
   for (const auto& id : request.body.at("foreign").as_array())
     nowhere.emplace_back(id.as_string());
-  return unknown(std::move(nowhere));
+  return unknown(nowhere);
 }
 
 void settle(api_server& api, api_request&& request, ops::settle_leases&& x,
@@ -273,7 +263,7 @@ void settle(api_server& api, api_request&& request, ops::settle_leases&& x,
   x.ids = settle_here(api.consumers(), x);
   if (x.ids.empty() || !api.node().shared().clustered()) {
     x.ids.insert(x.ids.end(), foreign.begin(), foreign.end());
-    to(to_http(unknown(std::move(x.ids))));
+    to(to_http(unknown(x.ids)));
     return;
   }
   request.body = json::object{{"rest", field_codec::encode_fields(x)},
@@ -282,18 +272,19 @@ void settle(api_server& api, api_request&& request, ops::settle_leases&& x,
 }
 
 void acknowledge(api_server& api, api_request&& request, const http_reply& to) {
-  ops::settle_leases x{ids_in(request.body.as_object())};
+  ops::settle_leases x{server::texts_in(request.body.as_object(), "ids")};
   settle(api, std::move(request), std::move(x), to);
 }
 
 void give_back(api_server& api, api_request&& request, const http_reply& to) {
-  ops::settle_leases x{ids_in(request.body.as_object()), true};
+  ops::settle_leases x{server::texts_in(request.body.as_object(), "ids"), true};
   settle(api, std::move(request), std::move(x), to);
 }
 
 void keep_longer(api_server& api, api_request&& request, const http_reply& to) {
   const auto& body = request.body.as_object();
-  ops::settle_leases x{ids_in(body), false, body.at("lease").as_int64()};
+  ops::settle_leases x{server::texts_in(body, "ids"), false,
+                       body.at("lease").as_int64()};
   settle(api, std::move(request), std::move(x), to);
 }
 

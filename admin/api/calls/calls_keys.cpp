@@ -157,14 +157,6 @@ std::string read_scopes_in(const json::object& from, key_scopes& into) {
   return read_scopes(names, into);
 }
 
-std::vector<std::string> texts_in(const json::object& body,
-                                  std::string_view name) {
-  std::vector<std::string> texts;
-  if (const auto* list = body.if_contains(name))
-    field_codec::decode(*list, texts);
-  return texts;
-}
-
 api_result list_scopes(api_server&, const api_request&) {
   json::array all;
   for (const auto& x : api_scopes())
@@ -188,8 +180,8 @@ api_result create_key(api_server& api, const api_request& request) {
                             .note = server::text_in(body, "desc"),
                             .enable =
                               server::text_in(body, "enable") != "false",
-                            .topics = texts_in(body, "topics"),
-                            .groups = texts_in(body, "groups"),
+                            .topics = server::texts_in(body, "topics"),
+                            .groups = server::texts_in(body, "groups"),
                             .manager = request.who.tenant,
                             .by = request.who.persons};
   if (find_key(api, server::text_in(body, "name"), {}))
@@ -242,9 +234,9 @@ api_result change_key(api_server& api, const api_request& request) {
             || print_scopes(x.scopes) != old_scopes))
       devices::add_persons(x.creators, request.who.persons);
     if (body.contains("topics"))
-      x.bindings.topics = texts_in(body, "topics");
+      x.bindings.topics = server::texts_in(body, "topics");
     if (body.contains("groups"))
-      x.bindings.groups = texts_in(body, "groups");
+      x.bindings.groups = server::texts_in(body, "groups");
     if (body.contains("desc"))
       x.description = server::text_in(body, "desc");
     if (body.contains("enable"))

@@ -35,13 +35,6 @@ bool has_control(std::string_view x) {
 /// Records without a version are from before the role `consumer`.
 constexpr std::uint64_t key_record_version = 2;
 
-json::array json_texts(const std::vector<std::string>& texts) {
-  json::array all;
-  for (const auto& text : texts)
-    all.emplace_back(text);
-  return all;
-}
-
 void keep_rights_of_old_publisher(key_scopes& granted) {
   const bool consumed = allows(granted, route_scope::connections);
   const bool asked_devices = allows(granted, route_scope::publish);
@@ -117,19 +110,20 @@ std::string fill_in_secret(api_key& of) {
 }
 
 std::string to_record(const api_key& x) {
-  return json::serialize(json::object{{"name", x.name},
-                                      {"api_key", x.id},
-                                      {"digest", x.digest},
-                                      {"role", role_text(x.role, x.tenant)},
-                                      {"desc", x.description},
-                                      {"enable", x.enabled},
-                                      {"created_at", x.created_ms},
-                                      {"expired_at", x.expires_ms},
-                                      {"scopes", print_scopes(x.scopes)},
-                                      {"version", key_record_version},
-                                      {"topics", json_texts(x.bindings.topics)},
-                                      {"groups", json_texts(x.bindings.groups)},
-                                      {"created_by", json_texts(x.creators)}});
+  return json::serialize(
+    json::object{{"name", x.name},
+                 {"api_key", x.id},
+                 {"digest", x.digest},
+                 {"role", role_text(x.role, x.tenant)},
+                 {"desc", x.description},
+                 {"enable", x.enabled},
+                 {"created_at", x.created_ms},
+                 {"expired_at", x.expires_ms},
+                 {"scopes", print_scopes(x.scopes)},
+                 {"version", key_record_version},
+                 {"topics", json::value_from(x.bindings.topics)},
+                 {"groups", json::value_from(x.bindings.groups)},
+                 {"created_by", json::value_from(x.creators)}});
 }
 
 std::optional<api_key> api_key_from(std::string_view record) {
@@ -186,9 +180,9 @@ json::object api_key_object(const api_key& x, std::int64_t now_ms) {
   if (x.scopes)
     made["scopes"] = json::array(x.scopes->begin(), x.scopes->end());
   if (!x.bindings.topics.empty())
-    made["topics"] = json_texts(x.bindings.topics);
+    made["topics"] = json::value_from(x.bindings.topics);
   if (!x.bindings.groups.empty())
-    made["groups"] = json_texts(x.bindings.groups);
+    made["groups"] = json::value_from(x.bindings.groups);
   return made;
 }
 

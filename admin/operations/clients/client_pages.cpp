@@ -194,7 +194,7 @@ operations::client_query filter_of(const query_clients& query) {
   operations::client_query filter;
   const auto add_once = [](const auto& names, std::vector<std::string>& to) {
     for (const auto& name : names)
-      if (std::find(to.begin(), to.end(), name) == to.end())
+      if (!std::ranges::contains(to, name))
         to.push_back(name);
   };
   add_once(query.client_ids, filter.client_ids);

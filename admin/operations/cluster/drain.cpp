@@ -275,9 +275,7 @@ operation_result list_drains::run(const operation_context& context) const {
   if (!context.node.shared().clustered())
     return not_in_a_cluster();
   auto replies = context.services.runner->gather(show_drain{}, context.caller);
-  std::sort(
-    replies.begin(), replies.end(),
-    [](const node_reply& a, const node_reply& b) { return a.node < b.node; });
+  std::ranges::sort(replies, {}, &node_reply::node);
   json::array nodes;
   json::array unreachable;
   std::string text;

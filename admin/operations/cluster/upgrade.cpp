@@ -28,8 +28,7 @@ constexpr std::chrono::seconds finalize_wait{6};
 std::vector<node_reply> ask_for_versions(const operation_context& context) {
   auto replies =
     context.services.runner->gather(show_node_version{}, context.caller);
-  std::sort(replies.begin(), replies.end(),
-            [](const auto& a, const auto& b) { return a.node < b.node; });
+  std::ranges::sort(replies, {}, &node_reply::node);
   return replies;
 }
 

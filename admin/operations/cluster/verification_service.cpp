@@ -36,8 +36,7 @@ bool keeps_replica(const cluster::members::cluster_view& view,
   for (const auto& one : view.shards)
     if (one.number == shard)
       return view.is_placed_on(one, *node) && one.arriving != number
-             && std::count(one.retiring.begin(), one.retiring.end(), number)
-                  == 0;
+             && !std::ranges::contains(one.retiring, number);
   return true; // The cluster has no placement.
 }
 
@@ -49,9 +48,7 @@ bool is_current_learner(const cluster::members::cluster_view& view,
   const auto* group = view.find_shard(shard);
   return group != nullptr && node.up && node.says.recovery_lag
          && *node.says.recovery_lag + node.silent < lag_max
-         && std::count(group->learners.begin(), group->learners.end(),
-                       node.number)
-              != 0;
+         && std::ranges::contains(group->learners, node.number);
 }
 
 cluster::members::cluster_view current_view(operation_runner& runner) {

@@ -61,9 +61,7 @@ json::object device_import::view(bool with_errors) const {
   row["unchanged"] = report_.unchanged;
   row["failed"] = report_.failed;
   row["groups_created"] = report_.groups_created;
-  auto& warnings = row["warnings"].emplace_array();
-  for (const auto& warning : report_.warnings)
-    warnings.emplace_back(warning);
+  row["warnings"] = boost::json::value_from(report_.warnings);
   row["error"] = nullptr;
   if (!report_.error.empty())
     row["error"] = report_.error;

@@ -28,8 +28,7 @@ void replace_family(credential_list& credentials, devices::credential only) {
   std::erase_if(credentials, [&only](const devices::credential& one) {
     return one != only && devices::is_same_family(one, only);
   });
-  if (std::find(credentials.begin(), credentials.end(), only)
-      == credentials.end())
+  if (!std::ranges::contains(credentials, only))
     credentials.push_back(std::move(only));
 }
 

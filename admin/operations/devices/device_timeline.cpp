@@ -32,9 +32,7 @@ struct event_filter {
   bool matches(const devices::timeline_event& event) const {
     return times.contains(event.at_ms * 1'000)
            && (names.empty()
-               || std::find(names.begin(), names.end(),
-                            devices::name_of(event.kind))
-                    != names.end());
+               || std::ranges::contains(names, devices::name_of(event.kind)));
   }
 };
 
@@ -45,7 +43,7 @@ base::result<event_filter> read_filter(const list_device_events& request) {
   event_filter filter{config::read_text_list(request.event).texts, *times};
   const auto& known = devices::timeline_kind_names;
   for (const auto& name : filter.names)
-    if (std::find(known.begin(), known.end(), name) == known.end()) {
+    if (!std::ranges::contains(known, name)) {
       auto text = "there is no event " + devices::quoted_value(name) + "; use";
       for (const auto one : known)
         text.append(one == known.front() ? " " : ", ").append(one);

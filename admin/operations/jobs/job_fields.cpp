@@ -4,6 +4,7 @@
 #include "devices/job.hpp"
 
 #include <boost/json.hpp>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <cmath>
@@ -39,12 +40,10 @@ job_fields::job_fields(const json::value* object, std::string path,
     const std::string_view name{field.key().data(), field.key().size()};
     if (std::find(known.begin(), known.end(), name) != known.end())
       continue;
-    std::string all;
-    for (const auto other : known)
-      all.append(all.empty() ? "" : ", ").append(other);
     fail("there is no field "
          + path_to(server::printable(server::shortened(name, 64)))
-         + "; there are: " + all);
+         + fmt::format("; there are: {}",
+                       fmt::join(known.begin(), known.end(), ", ")));
     return;
   }
 }

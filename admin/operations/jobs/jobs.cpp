@@ -101,11 +101,6 @@ base::result<void> check_job_status(const std::string& status) {
                    "or awaiting_approval");
 }
 
-std::string job_log_text(const std::string& id, const std::string& tenant) {
-  return log_word(id)
-         + (tenant.empty() ? "" : " --namespace " + log_word(tenant));
-}
-
 } // namespace
 
 operation_result create_job::run(const operation_context& context) const {
@@ -252,23 +247,23 @@ operation_result delete_job::run(const operation_context& context) const {
   return json::value(std::move(reply));
 }
 
-std::string change_job::log_text() const { return job_log_text(id, tenant); }
-std::string pause_job::log_text() const { return job_log_text(id, tenant); }
-std::string resume_job::log_text() const { return job_log_text(id, tenant); }
-std::string advance_job::log_text() const { return job_log_text(id, tenant); }
-std::string approve_job::log_text() const { return job_log_text(id, tenant); }
-std::string delete_job::log_text() const { return job_log_text(id, tenant); }
+std::string change_job::log_text() const { return log_name(id, tenant); }
+std::string pause_job::log_text() const { return log_name(id, tenant); }
+std::string resume_job::log_text() const { return log_name(id, tenant); }
+std::string advance_job::log_text() const { return log_name(id, tenant); }
+std::string approve_job::log_text() const { return log_name(id, tenant); }
+std::string delete_job::log_text() const { return log_name(id, tenant); }
 
 std::string reject_job_changes::log_text() const {
-  return job_log_text(id, tenant);
+  return log_name(id, tenant);
 }
 
 std::string change_approval_rule::log_text() const {
-  return job_log_text(max_devices, tenant);
+  return log_name(max_devices, tenant);
 }
 
 std::string cancel_job::log_text() const {
-  return job_log_text(id, tenant) + (force ? " --force" : "");
+  return log_name(id, tenant) + (force ? " --force" : "");
 }
 
 operation_list job_operations() {

@@ -43,11 +43,6 @@ constexpr std::uint64_t default_max_bytes = std::uint64_t{4} << 30; ///< in all
 /// With it, `streams_max` definitions fit into their record.
 constexpr std::size_t filter_size_max = 512;
 
-std::string log_name(const std::string& name, const std::string& tenant) {
-  return log_word(name)
-         + (tenant.empty() ? "" : " --namespace " + log_word(tenant));
-}
-
 // ---- the record -------------------------------------------------------------
 
 actors::text_table record_of(actors::shared_state& node) {
@@ -446,17 +441,11 @@ operation_result delete_stream::run(const operation_context& context) const {
     {"name", name}, {"namespace", tenant}, {"deleted", true}};
 }
 
-std::string create_stream::log_text() const {
-  return stream_steps::log_name(name, tenant);
-}
+std::string create_stream::log_text() const { return log_name(name, tenant); }
 
-std::string change_stream::log_text() const {
-  return stream_steps::log_name(name, tenant);
-}
+std::string change_stream::log_text() const { return log_name(name, tenant); }
 
-std::string delete_stream::log_text() const {
-  return stream_steps::log_name(name, tenant);
-}
+std::string delete_stream::log_text() const { return log_name(name, tenant); }
 
 operation_list stream_operations() {
   return entries_of<list_streams, show_stream, create_stream, change_stream,
