@@ -10,12 +10,6 @@ namespace troupe::cli {
 
 namespace {
 
-std::string_view next_flat_line(std::string_view& rest) {
-  const auto line = rest.substr(0, rest.find('\n'));
-  rest.remove_prefix(std::min(line.size() + 1, rest.size()));
-  return base::trimmed(line);
-}
-
 /// The path of a line `include PATH`, or an empty text.
 std::string_view included_path(std::string_view line) {
   constexpr std::string_view word = "include";
@@ -43,7 +37,7 @@ bool is_emqx4_conf(std::string_view text) {
      "auth.redis.", "auth.user.", "exhook.server.", "listener.ssl.",
      "listener.tcp.", "listener.ws", "management.", "web.hook.", "zone."});
   while (!text.empty()) {
-    const auto line = next_flat_line(text);
+    const auto line = take_trimmed_line(text);
     const auto key = base::trimmed(line.substr(0, line.find('=')));
     if (key != line && is_flat_key(key))
       for (const auto marker : markers)
@@ -66,7 +60,7 @@ void emqx4_conf::read(const import_file& file) {
   std::map<std::string, hocon_value> own;
   std::vector<hocon_value> includes;
   for (std::string_view rest = file.text; !rest.empty();) {
-    const auto line = next_flat_line(rest);
+    const auto line = take_trimmed_line(rest);
     ++value.line;
     if (line.empty() || line.starts_with('#') || line.starts_with("{{"))
       continue;

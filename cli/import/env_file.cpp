@@ -90,12 +90,6 @@ std::string take_quoted_value(std::string_view& rest, const import_place& at,
   refuse_variable(at, "the quote is not closed");
 }
 
-std::string_view take_env_line(std::string_view& rest) {
-  const auto line = rest.substr(0, rest.find('\n'));
-  rest.remove_prefix(std::min(line.size() + 1, rest.size()));
-  return base::trimmed(line);
-}
-
 } // namespace
 
 void env_budget::spend_entries(std::size_t count, const import_place& at) {
@@ -165,7 +159,7 @@ env_variables read_env_file(const import_file& file, env_scope known) {
   for (std::string_view rest = file.text; !rest.empty();) {
     at.line += static_cast<std::size_t>(std::count(counted, rest.data(), '\n'));
     counted = rest.data();
-    auto line = take_env_line(rest);
+    auto line = take_trimmed_line(rest);
     if (line.empty() || line.starts_with('#'))
       continue;
     if (line.starts_with("export "))
@@ -190,7 +184,7 @@ env_variables read_env_file(const import_file& file, env_scope known) {
       rest = std::string_view{file.text}.substr(
         static_cast<std::size_t>(written.data() - file.text.data()));
       text = take_quoted_value(rest, at, interpolates);
-      if (const auto tail = take_env_line(rest);
+      if (const auto tail = take_trimmed_line(rest);
           !tail.empty() && !tail.starts_with('#'))
         refuse_variable(at, "there is text after the closing quote");
     }

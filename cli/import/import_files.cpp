@@ -1,6 +1,7 @@
 #include "cli/import/import_files.hpp"
 
 #include "auth/user_table.hpp"
+#include "base/ascii.hpp"
 #include "base/text_file.hpp"
 #include "base/whole_file.hpp"
 #include "cli/import/emqx4_export.hpp"
@@ -45,6 +46,12 @@ std::string imported_text(const std::string& name, std::string bytes,
 }
 
 } // namespace
+
+std::string_view take_trimmed_line(std::string_view& rest) {
+  const auto line = rest.substr(0, rest.find('\n'));
+  rest.remove_prefix(std::min(line.size() + 1, rest.size()));
+  return base::trimmed(line);
+}
 
 std::string import_file::own_name() const {
   return last_part(mounted_as.empty() ? name : mounted_as);

@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace troupe::cli {
@@ -22,6 +23,9 @@ struct import_file {
   std::string own_name() const;
   bool is_blank() const { return text.find_first_not_of(" \t\n") == text.npos; }
 };
+
+/// Removes the first line from `rest`, and returns it without outer blanks.
+std::string_view take_trimmed_line(std::string_view& rest);
 
 /// Files often come from another machine, so that what one calls
 /// `/etc/mosquitto/passwd` lies beside it, or beside the one that was named.

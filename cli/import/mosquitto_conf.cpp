@@ -88,9 +88,7 @@ public:
     bridge_ = false;
     std::string_view rest = file.text;
     for (std::size_t line = 1; !rest.empty(); ++line) {
-      const auto end = std::min(rest.find('\n'), rest.size());
-      const auto text = base::trimmed(rest.substr(0, end));
-      rest.remove_prefix(std::min(end + 1, rest.size()));
+      const auto text = take_trimmed_line(rest);
       if (text.empty() || text.front() == '#')
         continue;
       const auto behind = std::min(text.find_first_of(" \t"), text.size());

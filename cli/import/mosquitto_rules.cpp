@@ -26,9 +26,7 @@ std::string word_of(std::string_view& rest) {
 template <class F>
 void each_line(std::string_view text, F&& use) {
   for (std::size_t number = 1; !text.empty(); ++number) {
-    const auto end = std::min(text.find('\n'), text.size());
-    auto line = base::trimmed(text.substr(0, end));
-    text.remove_prefix(std::min(end + 1, text.size()));
+    auto line = take_trimmed_line(text);
     if (line.empty() || line.front() == '#')
       continue;
     const auto word = word_of(line);
