@@ -164,10 +164,15 @@ chain_handlers::link_of_body(bool id_from_path) const {
   return editor_.prepare(std::move(given));
 }
 
-api_result chain_handlers::applied(const base::result<void>& change) {
+server::shared_access& accounts_of(api_server& api) {
+  return *api.on_control(
+    [](server::broker& of) { return &of.shared_accounts(); });
+}
+
+api_result put_in_force(api_server& api, const base::result<void>& change) {
   if (!change)
     return to_api(change.error());
-  api_.on_control(
+  api.on_control(
     [](server::broker& broker) { broker.shared_accounts().apply(); });
   return api_result::nothing();
 }
@@ -176,7 +181,7 @@ api_result chain_handlers::create() {
   const auto link = link_of_body(false);
   if (!link)
     return to_api(link.error());
-  auto result = applied(editor_.create(*link));
+  auto result = put_in_force(api_, editor_.create(*link));
   result.audited.emplace(row_of(*link));
   // As in EMQX, only an authenticator is shown in the answer.
   if (result.status == 204 && of_logins())
@@ -190,17 +195,20 @@ api_result chain_handlers::replace() {
   const auto link = link_of_body(true);
   if (!link)
     return to_api(link.error());
-  auto result = applied(editor_.replace(*link));
+  auto result = put_in_force(api_, editor_.replace(*link));
   result.audited.emplace(row_of(*link));
   return result;
 }
 
-api_result chain_handlers::remove() { return applied(editor_.remove(id())); }
+api_result chain_handlers::remove() {
+  return put_in_force(api_, editor_.remove(id()));
+}
 
 api_result chain_handlers::move() {
-  return applied(editor_.move(
-    id(), of_logins() ? request_.parameter("position")
-                      : text_in(request_.body.as_object(), "position")));
+  return put_in_force(
+    api_, editor_.move(id(), of_logins() ? request_.parameter("position")
+                                         : text_in(request_.body.as_object(),
+                                                   "position")));
 }
 
 api_result chain_handlers::test() {
@@ -234,8 +242,8 @@ api_result chain_handlers::status() {
 
 api_result chain_handlers::set_no_match() {
   const auto decision = text_in(request_.body.as_object(), "no_match");
-  return applied(
-    editor_.set_no_match(decision == "auto" ? std::string{} : decision));
+  return put_in_force(
+    api_, editor_.set_no_match(decision == "auto" ? std::string{} : decision));
 }
 
 api_result chain_handlers::reset_cache() {

@@ -4,6 +4,10 @@
 #include "admin/api/api_server.hpp"
 #include "server/access/chain_editor.hpp"
 
+namespace troupe::server {
+class shared_access;
+} // namespace troupe::server
+
 namespace troupe::admin {
 
 /// Picks the rows of one back end from the nodes' `ops::list_backends`.
@@ -13,6 +17,10 @@ rows_of_backend(const boost::json::array& rows, server::chain_kind kind,
 /// The status and the counters of all of those rows together.
 boost::json::object
 combined_status(const std::vector<const boost::json::object*>& rows);
+
+server::shared_access& accounts_of(api_server& api);
+/// Puts a committed change in force on this node.
+api_result put_in_force(api_server& api, const base::result<void>& change);
 
 /// Answers one request, on a worker thread.
 class chain_handlers {
@@ -40,8 +48,6 @@ private:
   /// The rows of the links that exist with this node's settings, in order.
   boost::json::array rows();
   base::result<server::chain_link> link_of_body(bool id_from_path) const;
-  /// Puts a committed change in force on this node.
-  api_result applied(const base::result<void>& change);
 
   api_server& api_;
   const api_request& request_;

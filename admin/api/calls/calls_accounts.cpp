@@ -244,8 +244,7 @@ api_result list_users(api_server& api, const api_request& request) {
   };
   const auto kind = kind_of(request);
   const auto file = file_of(api, request);
-  const auto& shared =
-    *api.on_control([](server::broker& of) { return &of.shared_accounts(); });
+  const auto& shared = accounts_of(api);
   const auto stored = api.on_control([kind](server::broker& of) {
     const auto& part = of.accounts().of_api();
     return kind == server::user_kind::user_name ? part.users : part.client_ids;
@@ -356,8 +355,7 @@ api_result create_user(api_server& api, const api_request& request) {
     return api_result::failure(400, "BAD_REQUEST", wrong);
   if (const auto allowed = check_owner(request, made); !allowed)
     return to_api(allowed.error());
-  auto& shared =
-    *api.on_control([](server::broker& of) { return &of.shared_accounts(); });
+  auto& shared = accounts_of(api);
   const auto said = shared.put(made, 0, kind_of(request));
   if (actors::is_outdated(said))
     return name_is_taken(made.name);
@@ -380,8 +378,7 @@ api_result show_user(api_server& api, const api_request& request) {
     return row;
   }
   const auto found =
-    api.on_control([](server::broker& of) { return &of.shared_accounts(); })
-      ->find_user(name, nullptr, kind_of(request));
+    accounts_of(api).find_user(name, nullptr, kind_of(request));
   return found && is_selected(request, found->tenant)
            ? api_result{row_of(request, name, *found)}
            : no_such_user(name);
@@ -394,8 +391,7 @@ api_result change_user(api_server& api, const api_request& request) {
   const auto& body = request.body.as_object();
   if (auto no = stands_in_file(api, request, name))
     return std::move(*no);
-  auto& shared =
-    *api.on_control([](server::broker& of) { return &of.shared_accounts(); });
+  auto& shared = accounts_of(api);
   std::uint64_t revision = 0;
   auto found = shared.find_user(name, &revision, kind_of(request));
   if (!found || !is_selected(request, found->tenant))
@@ -425,8 +421,7 @@ api_result delete_user(api_server& api, const api_request& request) {
   const auto& name = request.parameter("user_id");
   if (auto no = stands_in_file(api, request, name))
     return std::move(*no);
-  auto& shared =
-    *api.on_control([](server::broker& of) { return &of.shared_accounts(); });
+  auto& shared = accounts_of(api);
   std::uint64_t revision = 0;
   const auto found = shared.find_user(name, &revision, kind_of(request));
   if (!found || !is_selected(request, found->tenant))
@@ -449,12 +444,7 @@ api_result delete_authenticator(api_server& api, const api_request& request) {
   if (request.parameter("id") != database)
     return chain_handlers{api, request, server::chain_kind::authentication}
       .remove();
-  auto& shared =
-    *api.on_control([](server::broker& of) { return &of.shared_accounts(); });
-  if (const auto stopped = shared.stop_requiring_login(); !stopped)
-    return to_api(stopped.error());
-  api.on_control([](server::broker& of) { of.shared_accounts().apply(); });
-  return api_result::nothing();
+  return put_in_force(api, accounts_of(api).stop_requiring_login());
 }
 
 /// Gives an imported user the tenant of the parameter `ns`, or else that of the
@@ -513,8 +503,7 @@ api_result import_users(api_server& api, const api_request& request) {
     return read;
   };
   auto read = std::async(std::launch::async, work).get();
-  auto& shared =
-    *api.on_control([](server::broker& of) { return &of.shared_accounts(); });
+  auto& shared = accounts_of(api);
   std::vector<auth::user> all;
   const bool names_tenants =
     std::ranges::any_of(read.users, [](const auth::imported_user& x) {

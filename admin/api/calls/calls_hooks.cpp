@@ -100,15 +100,6 @@ api_result list_hooks(api_server& api, const api_request& request) {
   return answer;
 }
 
-api_result put_hooks_in_force(api_server& api,
-                              const base::result<void>& change) {
-  if (!change)
-    return to_api(change.error());
-  api.on_control(
-    [](server::broker& broker) { broker.shared_accounts().apply(); });
-  return api_result::nothing();
-}
-
 /// The address whose failure stops clients; empty if there is none.
 std::string required_url(const server::chain_link* link) {
   return link != nullptr && auth::backends::is_enabled(link->definition)
@@ -157,8 +148,8 @@ api_result store_hook_server(api_server& api, const api_request& request) {
       400, "TEST_FAILED",
       probed.error().message
         + "; start the hook server first, or set enable to false");
-  auto answer = put_hooks_in_force(api, Replaces ? editor.replace(*link)
-                                                 : editor.create(*link));
+  auto answer =
+    put_in_force(api, Replaces ? editor.replace(*link) : editor.create(*link));
   if (answer.status != 204)
     return answer;
   return json::value(
@@ -166,12 +157,11 @@ api_result store_hook_server(api_server& api, const api_request& request) {
 }
 
 api_result delete_hook_server(api_server& api, const api_request& request) {
-  return put_hooks_in_force(api,
-                            hook_editor(api).remove(request.parameter("name")));
+  return put_in_force(api, hook_editor(api).remove(request.parameter("name")));
 }
 
 api_result move_hook_server(api_server& api, const api_request& request) {
-  return put_hooks_in_force(
+  return put_in_force(
     api, hook_editor(api).move(request.parameter("name"),
                                text_in(request.body.as_object(), "position")));
 }

@@ -2,6 +2,7 @@
 
 #include "admin/api/api_server.hpp"
 #include "admin/api/calls/calls.hpp"
+#include "admin/api/chain_handlers.hpp"
 #include "admin/api/sorted_page.hpp"
 #include "server/access/account_tables.hpp"
 #include "server/broker.hpp"
@@ -65,11 +66,6 @@ constexpr std::string_view name_key(server::rule_subject of) {
   return of == server::rule_subject::user ? "username" : "clientid";
 }
 
-server::shared_access& shared_of(api_server& api) {
-  return *api.on_control(
-    [](server::broker& of) { return &of.shared_accounts(); });
-}
-
 json::object row_of(server::rule_subject of,
                     server::shared_access::subject_rules&& x) {
   json::object made;
@@ -113,8 +109,8 @@ api_result keep(api_server& api, server::rule_subject of,
                                    + ": the limit is 256 KB");
   const auto said =
     is_conditional && all[0].rules.empty()
-      ? shared_of(api).remove_rules(of, all[0].who, all[0].revision)
-      : shared_of(api).put(of, all);
+      ? accounts_of(api).remove_rules(of, all[0].who, all[0].revision)
+      : accounts_of(api).put(of, all);
   if (!said && !actors::is_outdated(said))
     return api_result::failure(
       503, "SERVICE_UNAVAILABLE",
@@ -133,7 +129,7 @@ api_result replace_expected(api_server& api, const api_request& request,
   const auto* expected = request.body.as_object().if_contains("expected");
   one.revision = actors::any_revision;
   if (expected != nullptr) {
-    const auto now = shared_of(api)
+    const auto now = accounts_of(api)
                        .find_rules(of, one.who)
                        .value_or(server::shared_access::subject_rules{});
     if (*expected != now.rules)
@@ -163,7 +159,7 @@ template <server::rule_subject Of>
 api_result list_rules(api_server& api, const api_request& request) {
   const auto& like = request.parameter(
     Of == server::rule_subject::user ? "like_username" : "like_clientid");
-  const auto& shared = shared_of(api);
+  const auto& shared = accounts_of(api);
   const auto in_force = api.on_control(
     [](server::broker& of) { return of.accounts().of_api().rules; });
   return sorted_page(request, [&](const std::string& after, std::size_t limit) {
@@ -196,7 +192,7 @@ template <server::rule_subject Of>
 api_result create_rules(api_server& api, const api_request& request) {
   std::vector<server::shared_access::subject_rules> all;
   std::set<std::string> names;
-  auto& shared = shared_of(api);
+  auto& shared = accounts_of(api);
   for (const auto& x : request.body.as_array()) {
     server::shared_access::subject_rules one;
     one.who = server::text_in(x.as_object(), name_key(Of));
@@ -212,7 +208,7 @@ api_result create_rules(api_server& api, const api_request& request) {
 template <server::rule_subject Of>
 api_result show_rules(api_server& api, const api_request& request) {
   const auto& who = request.parameter(name_key(Of));
-  auto found = shared_of(api).find_rules(Of, who);
+  auto found = accounts_of(api).find_rules(Of, who);
   return found ? api_result{json::value(row_of(Of, std::move(*found)))}
                : no_such_rules(who);
 }
@@ -236,7 +232,7 @@ template <server::rule_subject Of>
 api_result delete_rules(api_server& api, const api_request& request) {
   const std::string who =
     Of == server::rule_subject::all ? "" : request.parameter(name_key(Of));
-  auto& shared = shared_of(api);
+  auto& shared = accounts_of(api);
   if (Of != server::rule_subject::all && !shared.find_rules(Of, who))
     return no_such_rules(who);
   if (!shared.remove_rules(Of, who))
@@ -248,7 +244,7 @@ api_result delete_rules(api_server& api, const api_request& request) {
 }
 
 api_result show_all(api_server& api, const api_request&) {
-  auto found = shared_of(api).find_rules(server::rule_subject::all, "");
+  auto found = accounts_of(api).find_rules(server::rule_subject::all, "");
   return json::value(
     row_of(server::rule_subject::all,
            found ? std::move(*found) : server::shared_access::subject_rules{}));
@@ -304,7 +300,7 @@ api_result list_rows(api_server& api, const api_request& request) {
   const bool is_filtered =
     !name.empty() || !like.empty()
     || std::ranges::any_of(fields, [&](auto* one) { return request.has(one); });
-  const auto& shared = shared_of(api);
+  const auto& shared = accounts_of(api);
   const auto in_force = api.on_control(
     [](server::broker& broker) { return broker.accounts().of_api().rules; });
   return sorted_page(request, [&](const std::string& after, std::size_t limit) {
@@ -402,7 +398,7 @@ api_result add_rows(api_server& api, const api_request& request) {
           std::string{field.key()}
             + " is null: give a name, or omit the field for all clients");
   json::array results(rows.size());
-  auto& shared = shared_of(api);
+  auto& shared = accounts_of(api);
   for (const auto of :
        {server::rule_subject::client, server::rule_subject::user,
         server::rule_subject::all}) {
@@ -423,7 +419,7 @@ api_result delete_rows(api_server& api, const api_request& request) {
   if ((of == server::rule_subject::all) == request.has("name"))
     return api_result::failure(400, "BAD_REQUEST",
                                "name is needed exactly if type is not all");
-  auto& shared = shared_of(api);
+  auto& shared = accounts_of(api);
   while (auto found = shared.find_rules(of, request.parameter("name"))) {
     auto& kept = found->rules;
     kept.erase(std::remove_if(kept.begin(), kept.end(),
