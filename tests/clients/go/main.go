@@ -14,16 +14,6 @@ import (
 	mqtt "github.com/eclipse/paho.mqtt.golang"
 )
 
-// Paho panics if the message came on a connection that has ended.
-func acknowledge(message mqtt.Message) {
-	defer func() {
-		if reason := recover(); reason != nil {
-			log.Print("late acknowledgement: ", reason)
-		}
-	}()
-	message.Ack()
-}
-
 func main() {
 	id, filter, addresses := os.Args[1], os.Args[2], os.Args[3:]
 	mqtt.ERROR = log.Default()
@@ -55,6 +45,6 @@ func main() {
 		message := waiting[input.Text()]
 		delete(waiting, input.Text())
 		lock.Unlock()
-		acknowledge(message)
+		message.Ack()
 	}
 }
