@@ -120,7 +120,8 @@ void add_idle(CLI::App& app, options& o) {
   add_input_end(*at, o);
   at->add_flag("--rates-on-input", o.rates_on_input,
                "Each line of the standard input is a rate, which gets its own "
-               "warm-up and window; their results go to standard error")
+               "warm-up and window, whose seconds may follow it; the results "
+               "go to standard error")
     ->excludes("--rate")
     ->excludes("--until-input-ends");
   add_threads(*at, o);

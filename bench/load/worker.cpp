@@ -289,12 +289,17 @@ void worker::follow_rates() {
       return;
     char* end = nullptr;
     rate_ = std::strtod(line.c_str(), &end);
-    if (*end != '\0' || !(rate_ >= 0.01 && rate_ <= 1e8))
-      throw run_error{
-        "--rates-on-input needs a rate from 0.01 to 100000000, not " + line};
+    const auto length =
+      *end == ' ' ? seconds_f{std::strtod(end, &end)} : options_.duration;
+    if (*end != '\0' || !(rate_ >= 0.01 && rate_ <= 1e8)
+        || !(length > 0s && length <= 24h))
+      throw run_error{"--rates-on-input needs a rate from 0.01 to 100000000, "
+                      "which the seconds of its window may follow, not "
+                      + line};
     latency_ = lag_ = histogram{};
     control_.load_at = clock::now();
-    load();
+    const auto begin = control_.load_at + to_nanoseconds(options_.warmup);
+    measure(begin, begin + to_nanoseconds(length));
     drain();
     say_window();
   }

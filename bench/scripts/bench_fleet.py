@@ -4,6 +4,7 @@ import contextlib
 import dataclasses
 import json
 import math
+import os
 import pathlib
 import shlex
 import statistics
@@ -28,6 +29,7 @@ from tests.support.bank_fleet import SECRET, command_topic, device_name, publish
 PAYLOAD_BYTES = 256
 RATES = (1_000, 3_300)  # messages a second of all devices
 SECONDS, WARMUP_MAX_S = 180, 5  # of each rate
+PEAK_RATE_MAX, PEAK_SECONDS = 36_700, 20  # The rate is the bank's messages and commands.
 WAITING_COMMANDS = 1_000  # for offline devices, while the others exchange messages
 SOURCES = "--source 127.0.0.2-127.0.0.41"
 # The nodes and generators share one machine, and starve each other while all devices connect.
@@ -44,6 +46,7 @@ STEP_FIGURES = {"offered_per_s": "messages offered per second",
                 "storing_us": "CPU of all storing nodes per message, µs",
                 "edge_us": "CPU of all edge nodes per message, µs",
                 "busiest_us": "CPU of the leader's busiest thread per message, µs"}
+PEAK_FIGURES = ("deliveries_per_s", "busiest_us")
 
 RETURN_FIGURES = {"all_us": "CPU of all nodes per device, µs",
                   "storing_us": "CPU of all storing nodes per device, µs",
@@ -189,13 +192,14 @@ def window_of(load: Generator, number: int) -> Result:
 
 
 def exchange_messages(nodes: Nodes, loads: list[Generator], number: int, rate: float,
-                      times: list[str]) -> Result:
+                      times: list[str], seconds_max: float = math.inf) -> Result:
     """Offers `rate` messages a second, in the generators' window with that number."""
     warmup, duration = (float(times[times.index(x) + 1]) for x in ("--warmup", "--duration"))
+    duration = min(duration, seconds_max)
     leader = leader_and_followers(nodes)[0]
     before = counters(nodes.storing)
     for load in loads:
-        load.begin(str(rate / len(loads)))
+        load.begin(f"{rate / len(loads)} {duration}")
     time.sleep(warmup)
     clocks = CpuClock(nodes.storing), CpuClock(nodes.edges)
     began, threads = time.monotonic(), thread_seconds(leader.pid)
@@ -219,6 +223,12 @@ def exchange_messages(nodes: Nodes, loads: list[Generator], number: int, rate: f
             **{key: sum(x[key] for x in windows) for key in FAULTS}}
     print("  fleet: " + describe(step), flush=True)
     return step
+
+
+def peak_rate(step: Result) -> float:
+    """Twice what would fill the machine at that step's cost, because larger batches cost less."""
+    cost_us: float = step["storing_us"] + step["edge_us"]
+    return min(PEAK_RATE_MAX, 2e6 * (os.process_cpu_count() or 1) / cost_us)
 
 
 def measure_fleet(_: Row, programs: Programs, times: list[str]) -> Result:
@@ -253,9 +263,11 @@ def measure_fleet(_: Row, programs: Programs, times: list[str]) -> Result:
         edge["disk_bytes"] = statistics.mean(map(directory_bytes, nodes.edges))
         edge["bytes_per_connection"] = (
             (edge["resident_bytes"] - edge["idle_bytes"]) * size.edges / max(1, connections))
-        last = steps["higher"] = exchange_messages(nodes, loads, 2, higher, times)
+        steps["higher"] = exchange_messages(nodes, loads, 2, higher, times)
         storing["final_disk_bytes"] = statistics.mean(map(directory_bytes, nodes.storing))
         storing["final_resident_bytes"] = mean_resident(nodes.storing)
+        last = steps["peak"] = exchange_messages(nodes, loads, 3, peak_rate(steps["higher"]), times,
+                                                 PEAK_SECONDS)
         nodes.check()
         nodes.close()  # The nodes would otherwise commit the end of every connection.
     return {"sessions": sessions, "connections": connections, "resumed": resumed,
@@ -272,9 +284,9 @@ def fleet_rows() -> list[Row]:
     figures = (
         absolute("stored sessions", lambda r: r["sessions"]),
         absolute("connections", lambda r: r["connections"]),
-        absolute("clients disconnected", lambda r: r["higher"]["disconnects"], limit=0,
+        absolute("clients disconnected", lambda r: r["peak"]["disconnects"], limit=0,
                  higher_is_better=False),
-        absolute("messages lost", lambda r: r["higher"]["lost"], limit=0, higher_is_better=False),
+        absolute("messages lost", lambda r: r["peak"]["lost"], limit=0, higher_is_better=False),
         figure("s until the nodes have started", "seconds", "start"),
         figure("s until all devices are connected", "seconds", "connect"),
         figure("storing node: resident MB", "storing", "resident_bytes", 1e6),
@@ -287,6 +299,7 @@ def fleet_rows() -> list[Row]:
         *(figure(f"{step} rate: {title}", step, key)
           for step in ("lower", "higher") for key, title in STEP_FIGURES.items()),
         *(figure(f"return: {title}", "return", key) for key, title in RETURN_FIGURES.items()),
+        *(figure(f"peak: {STEP_FIGURES[key]}", "peak", key) for key in PEAK_FIGURES),
         figure("storing node: MB on disk in the end", "storing", "final_disk_bytes", 1e6),
         figure("storing node: resident MB in the end", "storing", "final_resident_bytes", 1e6))
     return [Row("fleet", "3 storing nodes, devices on edge nodes", "", figures, brokers=(TROUPE,),

@@ -12,7 +12,7 @@ from bench_cluster_rows import cluster_rows
 from bench_devices_rows import devices_rows
 from bench_doors_rows import door_rows
 from bench_durable_rows import durable_rows
-from bench_fleet import RETURN_FIGURES, SECONDS, STEP_FIGURES, fleet_rows
+from bench_fleet import PEAK_FIGURES, RETURN_FIGURES, SECONDS, STEP_FIGURES, fleet_rows
 from bench_http_rows import http_rows
 from bench_other import OTHER, rows_beside_other
 from bench_rows import Row, rows
@@ -69,6 +69,7 @@ BUSY = "100 publishers, 20 in flight each"
 RATE = "messages per second"
 FIRST_CONNECT = "First connect"
 FLEET_STEPS = ("Lower rate", "Higher rate")
+FLEET_PEAK = "Peak"
 RETURN = "Return to another node"
 DEVICE_CPU = "CPU of all nodes per device, µs"
 DEVICE_LOG = "log bytes of all nodes per device"
@@ -90,6 +91,11 @@ def fleet_step_lines(step: int) -> list[Line]:
 def fleet_return_lines() -> list[Line]:
     return [Line("fleet", figure, "Devices return", measure) for figure, measure
             in enumerate(RETURN_FIGURES.values(), 13 + 2 * len(STEP_FIGURES))]
+
+
+def fleet_peak_lines() -> list[Line]:
+    return [Line("fleet", figure, FLEET_PEAK, STEP_FIGURES[key]) for figure, key
+            in enumerate(PEAK_FIGURES, 13 + 2 * len(STEP_FIGURES) + len(RETURN_FIGURES))]
 
 
 SECTIONS: dict[str | None, Section] = {
@@ -204,7 +210,8 @@ rest of the sync that is under way, and then for its own.""",
         "tenth of them return to the edges from new addresses without TLS, while a till pays\n"
         "every 10 ms. Once the compactions have ended, they send each other 256 bytes at QoS 1,\n"
         "at two rates in turn. Meanwhile, 1,000 commands wait for offline devices. Disk is read\n"
-        "before the return, and memory after the lower rate.",
+        "before the return, and memory after the lower rate. At the end, a peak of 20 seconds\n"
+        "offers more messages than the machine can carry, up to 36,700 a second.",
         "", fleet_rows, (
             Line("fleet", 0, "Cluster", "stored sessions"),
             Line("fleet", 1, "Cluster", "connections"),
@@ -216,7 +223,8 @@ rest of the sync that is under way, and then for its own.""",
             Line("fleet", 9, "Storing node", "log bytes per message"),
             Line("fleet", 10, "Edge node", "memory, MB"),
             Line("fleet", 12, "Edge node", MEMORY),
-            *fleet_return_lines(), *fleet_step_lines(0), *fleet_step_lines(1)),
+            *fleet_return_lines(), *fleet_step_lines(0), *fleet_step_lines(1),
+            *fleet_peak_lines()),
         rounds=1, seconds=SECONDS),
     "http": Section(
         "HTTP",

@@ -75,9 +75,10 @@ SOURCES: dict[str, tuple[str | None, str, str]] = {
                                  "memory per connection on an edge, bytes"),
     "edge_mb": ("fleet", "Edge node", "memory, MB"),
     "edge_connection_bytes": ("fleet", "Edge node", page.MEMORY),
+    "peak_busiest_us": ("fleet", page.FLEET_PEAK, STEP_FIGURES["busiest_us"]),
     **{f"{step}_{key}": ("fleet", load, STEP_FIGURES[key])
        for step, load in zip(("lower", "higher"), page.FLEET_STEPS)
-       for key in ("deliveries_per_s", "storing_us", "edge_us", "busiest_us")}}
+       for key in ("deliveries_per_s", "storing_us", "edge_us")}}
 
 Costs = dict[str, float]  # by the keys of SOURCES
 
@@ -109,7 +110,7 @@ def busy_cores(role: str, rate: float, costs: Costs) -> float:
 
 def one_shard_rate(costs: Costs) -> float:
     """The messages a second that make the leader's busiest thread as busy as is planned."""
-    return UTILIZATION * 1e6 / costs.get("higher_busiest_us", costs["lower_busiest_us"])
+    return UTILIZATION * 1e6 / costs["peak_busiest_us"]
 
 
 def one_shard_devices(costs: Costs) -> float:
@@ -182,7 +183,7 @@ def render_sizing(costs: Costs) -> str:
                for plan in PLANS]
     one_shard = (f"- One shard serves {rounded(one_shard_rate(costs), 2)} messages a second, or "
                  f"{rounded(devices_max, 2)} of these devices. Its leader's busiest thread\n"
-                 f"  is then {UTILIZATION:.0%} busy, at the cost of the fleet's higher rate.")
+                 f"  is then {UTILIZATION:.0%} busy, at the cost of the fleet's peak on that section's processor.")
     table = [["Devices", *(f"{plan.devices:,}" for plan in PLANS)],
              *([title, *(x[title] for x in columns)] for title in columns[0])]
     head, *lines = ("| " + " | ".join(cells) + " |" for cells in table)

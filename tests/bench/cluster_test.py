@@ -228,6 +228,7 @@ class NodesTest(unittest.TestCase):
         self.assertGreater(cost["payment_ms"], 0)
         self.assertAlmostEqual(found["lower"]["deliveries_per_s"], 100, delta=40)
         self.assertAlmostEqual(found["higher"]["deliveries_per_s"], 300, delta=120)
+        self.assertGreater(found["peak"]["deliveries_per_s"], 450)
 
     @long_tier
     def test_every_operation_beside_the_probe_succeeds(self) -> None:

@@ -68,11 +68,11 @@ class MosquittoTest(unittest.TestCase):
         done = subprocess.run(
             [GENERATOR, *f"idle -n 7 --qos 1 --settle 0 --rates-on-input {SHORT}".split(),
              "--port", str(self.broker.port)],
-            input="100\n500\nfast\n", capture_output=True, text=True, timeout=120)
+            input="100\n500\n500 0.1\nfast\n", capture_output=True, text=True, timeout=120)
         windows = [json.loads(line.partition("window ")[2])
                    for line in done.stderr.splitlines() if "window " in line]
         self.assertEqual([(x["latency_us"]["count"], x["lost"]) for x in windows],
-                         [(30, 0), (150, 0)])
+                         [(30, 0), (150, 0), (50, 0)])
         self.assertIn("not fast", done.stderr)
 
     def test_a_session_that_was_not_kept_is_missed(self):
@@ -188,7 +188,7 @@ class FiguresTest(unittest.TestCase):
 class SizingTest(unittest.TestCase):
     COSTS = {"lower_deliveries_per_s": 1000, "lower_storing_us": 700, "lower_edge_us": 140,
              "higher_deliveries_per_s": 10_000, "higher_storing_us": 140, "higher_edge_us": 71,
-             "lower_busiest_us": 100, "higher_busiest_us": 35,
+             "peak_busiest_us": 35,
              "storing_disk_mb": 1200, "return_us": 500, "returns_per_s": 2000,
              "tcp_bytes": 2000, "tls_bytes": 17_000, "filter_bytes": 40, "tls_us": 700,
              "storing_mb": 500, "storing_connection_bytes": 500, "edge_mb": 150,
@@ -213,7 +213,7 @@ class SizingTest(unittest.TestCase):
     def test_one_shard_is_planned_for_as_many_devices_as_its_leader_serves(self):
         for busiest_us, shards, limit in ((35, "1 | 16", "20,000 messages a second, or 1,100,000"),
                                           (14, "1 | 1", "50,000 messages a second, or 2,000,000")):
-            text = bench_sizing.render_sizing({**self.COSTS, "higher_busiest_us": busiest_us})
+            text = bench_sizing.render_sizing({**self.COSTS, "peak_busiest_us": busiest_us})
             self.assertIn(f"| Shards | {shards} | 64 |", text)
             self.assertIn(f"One shard serves {limit} of these devices.", text)
 
