@@ -338,7 +338,11 @@ void catalog::commit_together(std::span<change> changes, waiting what) {
     if (holds.empty() || !holds.front().holds)
       continue;
     filters.insert(filters.end(), x.after.held.begin(), x.after.held.end());
-    if (holds.back().holds)
+    // With `store_qos0`, a running rule stops taking messages from the
+    // reactors.
+    const bool reads_more =
+      !x.before.held.empty() && x.before.held != x.after.held;
+    if (holds.back().holds && !reads_more)
       continue;
     auto& both = overlapping[&x] = with_holds_of(x.before, x.after);
     both.changed_by = port_.node_name();

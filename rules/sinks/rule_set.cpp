@@ -203,13 +203,17 @@ void rule_set::wake(std::uint16_t shard) {
     x.second.inbox->stored(shard, 0);
 }
 
-std::vector<std::string> rule_set::readers_of(const std::string& source) const {
+std::pair<std::vector<std::string>, std::uint64_t>
+rule_set::readers_of(const std::string& source) const {
   const auto name = std::string{source_prefix} + source;
   std::vector<std::string> found;
+  std::uint64_t newest = 0;
   for (const auto& [id, x] : rules_)
-    if (x.defined.enabled() && x.running->from.reads(source_kind(), name))
+    if (x.defined.enabled() && x.running->from.reads(source_kind(), name)) {
       found.push_back(id);
-  return found;
+      newest = std::max(newest, x.defined.revision);
+    }
+  return {std::move(found), newest};
 }
 
 std::set<std::string> rule_set::sink_ids() const {

@@ -39,8 +39,9 @@ public:
   /// Has all sinks look into the shard.
   void wake(std::uint16_t shard);
 
-  /// Those whose FROM names a source.
-  std::vector<std::string> readers_of(const std::string& source) const;
+  /// Those whose FROM names a source, and the newest of their revisions.
+  std::pair<std::vector<std::string>, std::uint64_t>
+  readers_of(const std::string& source) const;
   /// Of all rules, also of those that are disabled.
   std::set<std::string> sink_ids() const;
   std::map<std::string, progress> progress_by_action() const;

@@ -76,10 +76,11 @@ void source_set::follow(definition_changes sources, const targets& connectors,
       x.why_not = its.running ? "" : its.why_not;
       x.is_due_here = here && !its.paused;
       x.connector = std::move(its);
+      const auto [readers, revision] = rules.readers_of(x.defined.id);
       if (x.running)
-        x.running->set_rules({rules.readers_of(x.defined.id), sinks});
+        x.running->set_rules({readers, revision, sinks});
       else if (here && x.connector.running)
-        start(x, writer, {rules.readers_of(x.defined.id), sinks});
+        start(x, writer, {readers, revision, sinks});
     });
 }
 

@@ -26,10 +26,6 @@ constexpr std::int64_t first_attempt_ms = 5'000;
 /// fewer and larger batches.
 constexpr std::size_t note_bytes_per_ms = 1'000;
 
-protocol::bytes_view bytes_of(std::string_view x) {
-  return {reinterpret_cast<const std::uint8_t*>(x.data()), x.size()};
-}
-
 } // namespace
 
 intake::intake(plan what, rule_view rules, node_port& port)
@@ -48,7 +44,6 @@ void intake::set_rules(rule_view rules) {
   std::unique_lock lock(mutex_);
   const bool had_readers =
     !std::exchange(rules_, std::move(rules)).readers.empty();
-  are_readers_held_ = false;
   lock.unlock();
   if (has_readers && !had_readers)
     task_.wake();
@@ -61,15 +56,15 @@ std::vector<std::string> intake::readers() const {
 
 std::optional<std::vector<std::string>> intake::await_readers() {
   std::unique_lock lock(mutex_);
-  auto rules = rules_.readers;
-  if (rules.empty() || std::exchange(are_readers_held_, true))
-    return rules;
-  lock.unlock();
-  if (port_.await_holds(stop_))
-    return rules;
-  lock.lock();
-  are_readers_held_ = false;
-  return std::nullopt;
+  while (held_revision_ < rules_.revision) {
+    const auto awaited = rules_.revision;
+    lock.unlock();
+    if (!port_.await_holds(stop_))
+      return std::nullopt;
+    held_revision_ = awaited;
+    lock.lock();
+  }
+  return rules_.readers;
 }
 
 bool intake::lacks_receiver(std::span<const std::string> rules) const {
@@ -356,8 +351,8 @@ void intake::add(const connectors::arrival& what,
   const auto wrong = wrong_with_topic(what.local_topic);
   const auto message = protocol::message::make(
     {.topic = what.local_topic,
-     .payload = bytes_of(what.payload),
-     .properties = {bytes_of(what.properties)},
+     .payload = connectors::bytes_in(what.payload),
+     .properties = {connectors::bytes_in(what.properties)},
      .qos = static_cast<protocol::qos>(what.qos),
      .retain = what.retain,
      .message_expiry_interval = what.message_expiry_interval,

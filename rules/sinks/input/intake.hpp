@@ -42,6 +42,7 @@ public:
   /// What a source has to know of the rules.
   struct rule_view {
     std::vector<std::string> readers; ///< the rules whose FROM names it
+    std::uint64_t revision = 0;       ///< of the newest of them
     /// The ids of all sinks of this cluster; not null.
     std::shared_ptr<const std::set<std::string>> sinks;
   };
@@ -102,6 +103,7 @@ private:
   std::stop_token stop_;
   source_record record_;
   held_messages held_;
+  std::uint64_t held_revision_ = 0; ///< see `await_readers`
   bool has_taken_over_ = false;
   bool has_failed_ = false;
   /// The other system has a session or offsets for the source, and so keeps its
@@ -111,7 +113,6 @@ private:
   std::chrono::milliseconds retry_wait_{};
   mutable std::mutex mutex_; ///< guards all that follows but the thread
   rule_view rules_;
-  bool are_readers_held_ = false; ///< see `await_readers`
   std::optional<std::string> trouble_;
   std::string last_failure_;
   clock::time_point connected_at_{};

@@ -198,6 +198,8 @@ function(source_test name tier cases)
 endfunction()
 source_test(short standard FromMqtt.test_a_device_at_its_quota_holds_up_only_its_own_commands)
 source_test(unread standard FromMqtt.test_a_source_without_a_local_topic_or_a_rule_does_not_read)
+source_test(new_rule standard
+  FromMqtt.test_a_source_waits_until_the_shards_keep_messages_for_its_new_rule)
 if(TROUPE_RAFT)
   troupe_scripts(rules_sinks TIER long LABELS sinks TIMEOUT 900 NEEDS cluster SCRIPTS paused_rule)
   source_test(mqtt long FromMqtt NEEDS cluster)

@@ -1,10 +1,14 @@
 """What becomes of waiting messages when rules change, files change, or the broker ends."""
 
+import concurrent.futures
+import contextlib
 import json
 import os
+import pathlib
 import re
 import signal
 import socket
+import tempfile
 import time
 import unittest
 
@@ -14,6 +18,7 @@ from tests.support.api import Api
 from tests.support.broker import Broker, ConfiguredBroker, troupe
 from tests.support.client import Client
 from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster
+from tests.support.disk_faults import DiskFaults
 from tests.support.packets import PUBACK, string
 from tests.support.paths import ROOT
 from tests.support.targets.target import Json
@@ -143,6 +148,30 @@ class Waiting(Case):
                 self.restart(signal.SIGTERM)
             self.client("a").publish_acked("t", b"%d" % n)
             self.assertEqual(self.outputs(reader, 1), [{"payload": str(n)}])
+
+
+class SlowDisk(Case):
+    def start(self) -> Broker:
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.disk = self.enterContext(contextlib.closing(DiskFaults(folder / "faults")))
+        return Broker(http=True, env=self.disk.env)
+
+    def test_nothing_is_dropped_while_a_rule_begins_to_store_qos_0(self) -> None:
+        reader, sensor = self.reader(), self.client("sensor")
+        self.rule('SELECT payload FROM "t"')
+        self.disk.delay_syncs(50)
+        sent = 0
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            change = pool.submit(self.expect, 200, "PUT", "/rules/r", {"store_qos0": True})
+            while not change.done() and sent < 500:
+                sensor.publish("t", b"%d" % sent)
+                sent += 1
+                time.sleep(0.005)
+            change.result()
+        self.disk.heal()
+        sensor.publish_acked("t", b"last")
+        got = iter(lambda: self.outputs(reader, 1)[0]["payload"], "last")
+        self.assertEqual(set(range(sent)), set(map(int, got)))
 
 
 class UnderLoad(Case):
