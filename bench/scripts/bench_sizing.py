@@ -183,7 +183,8 @@ def render_sizing(costs: Costs) -> str:
                for plan in PLANS]
     one_shard = (f"- One shard serves {rounded(one_shard_rate(costs), 2)} messages a second, or "
                  f"{rounded(devices_max, 2)} of these devices. Its leader's busiest thread\n"
-                 f"  is then {UTILIZATION:.0%} busy, at the cost of the fleet's peak on that section's processor.")
+                 f"  is then {UTILIZATION:.0%} busy, at the cost of the fleet's peak, and with the "
+                 "processor of that run.")
     table = [["Devices", *(f"{plan.devices:,}" for plan in PLANS)],
              *([title, *(x[title] for x in columns)] for title in columns[0])]
     head, *lines = ("| " + " | ".join(cells) + " |" for cells in table)
