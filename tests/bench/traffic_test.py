@@ -69,8 +69,8 @@ class MosquittoTest(unittest.TestCase):
             [GENERATOR, *f"idle -n 7 --qos 1 --settle 0 --rates-on-input {SHORT}".split(),
              "--port", str(self.broker.port)],
             input="100\n500\n500 0.1\nfast\n", capture_output=True, text=True, timeout=120)
-        windows = [json.loads(line.partition("window ")[2])
-                   for line in done.stderr.splitlines() if "window " in line]
+        windows = [json.loads(line.partition(": window ")[2])
+                   for line in done.stderr.splitlines() if ": window " in line]
         self.assertEqual([(x["latency_us"]["count"], x["lost"]) for x in windows],
                          [(30, 0), (150, 0), (50, 0)])
         self.assertIn("not fast", done.stderr)
