@@ -99,30 +99,30 @@ session_scan::session_scan(const shard::shard_state_machine& state,
     last_ = resident_.back().first;
 }
 
-std::optional<offline_session>
+std::unique_ptr<offline_session>
 session_scan::match(const std::string& client_id,
                     const shard::session_row* row) const {
   if (row == nullptr || row->owned)
-    return std::nullopt;
+    return nullptr;
   const auto& filter = query_.filter;
   if (!filter.tenant.empty()
       && !(row->user && row->user->tenant == filter.tenant))
-    return std::nullopt;
+    return nullptr;
   const auto user =
     row->user ? std::string_view{row->user->name} : std::string_view{};
   if (client_id.find(filter.like_client_id) == std::string::npos
       || user.find(filter.like_user_name) == std::string_view::npos
       || (!filter.user_names.empty()
           && !std::ranges::contains(filter.user_names, user)))
-    return std::nullopt;
+    return nullptr;
   auto found = summarize_session(client_id, *row, now_, query_.subscriptions);
   if (found.subscriptions.empty() && !query_.subscriptions.takes_all())
-    return std::nullopt;
-  return found;
+    return nullptr;
+  return std::make_unique<offline_session>(std::move(found));
 }
 
 bool session_scan::add(const std::string& client_id,
-                       std::optional<offline_session>&& session) {
+                       std::unique_ptr<offline_session>&& session) {
   if (session) {
     bytes_ += size_in_bytes(*session);
     page_.rows.push_back(std::move(*session));

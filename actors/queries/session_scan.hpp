@@ -5,10 +5,10 @@
 #include "shard/state/shard_reader.hpp"
 #include "shard/state/shard_state_machine.hpp"
 
-#include <optional>
+#include <deque>
+#include <memory>
 #include <string>
 #include <utility>
-#include <vector>
 
 namespace troupe::actors {
 
@@ -29,17 +29,18 @@ public:
   session_page finish(const shard::shard_reader* disk);
 
 private:
-  /// Nullopt if the session is connected, deleted or filtered out.
-  std::optional<offline_session> match(const std::string& client_id,
-                                       const shard::session_row* row) const;
+  /// Null if the session is connected, deleted or filtered out.
+  std::unique_ptr<offline_session> match(const std::string& client_id,
+                                         const shard::session_row* row) const;
   /// @returns false if the page ends with this session.
   bool add(const std::string& client_id,
-           std::optional<offline_session>&& session);
+           std::unique_ptr<offline_session>&& session);
 
   sessions_query query_;
   shard::time_point now_;
   /// All rows in memory behind the cursor, up to `last_`, by client id.
-  std::vector<std::pair<std::string, std::optional<offline_session>>> resident_;
+  std::deque<std::pair<std::string, std::unique_ptr<offline_session>>>
+    resident_;
   std::string last_; ///< the page cannot go beyond it; empty: no such bound
   session_page page_;
   std::size_t examined_ = 0;
