@@ -55,6 +55,7 @@ tracer::running* tracer::find(std::string_view name) {
 
 void tracer::tell() {
   std::vector<std::optional<trace_set::entry>> now;
+  now.reserve(slots_.size());
   for (const auto& x : slots_)
     now.push_back(x && x->why.empty() ? std::optional{x->what} : std::nullopt);
   changed_(std::make_shared<const trace_set>(std::move(now)));
