@@ -40,7 +40,9 @@ class KnownLogins(Access):
         screens = [f"screen-{i}" for i in range(20)]
         self.assertEqual({0}, {code_of(begin(a, x)) for x in screens})
         lock_out(b)
-        eventually(lambda: code_of(begin(edge, "new screen")) == BANNED)
+        # A node on which the user logs in before the lock arrives would not apply the lock.
+        eventually(lambda: code_of(begin(edge, "new screen", password="one guess")) == BANNED)
+        self.assertEqual(BANNED, code_of(begin(edge, "new screen")))
         eventually(lambda: {code_of(begin(b, x)) for x in screens} == {0})
         a.kill()
         edge.restart()

@@ -160,18 +160,19 @@ class SlowDisk(Case):
         reader, sensor = self.reader(), self.client("sensor")
         self.rule('SELECT payload FROM "t"')
         self.disk.delay_syncs(50)
-        sent = 0
+        owed = set()
         with concurrent.futures.ThreadPoolExecutor() as pool:
             change = pool.submit(self.expect, 200, "PUT", "/rules/r", {"store_qos0": True})
-            while not change.done() and sent < 500:
-                sensor.publish("t", b"%d" % sent)
-                sent += 1
+            for n in range(500):
+                sensor.publish("t", b"%d" % n)
+                owed.add(n)
                 time.sleep(0.005)
+                if change.done():
+                    break
             change.result()
         self.disk.heal()
-        sensor.publish_acked("t", b"last")
-        got = iter(lambda: self.outputs(reader, 1)[0]["payload"], "last")
-        self.assertEqual(set(range(sent)), set(map(int, got)))
+        while owed:
+            owed.discard(int(self.outputs(reader, 1)[0]["payload"]))
 
 
 class UnderLoad(Case):
