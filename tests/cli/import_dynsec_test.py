@@ -14,6 +14,7 @@ import socket
 import subprocess
 import unittest
 
+from scripts.free_ports import free_port
 from tests.cli.import_case import EXIT_CONFIGURATION, InFolder, Probe
 from tests.support.tiers import long_tier
 from tests.support.waiting import eventually
@@ -61,10 +62,11 @@ class Case(InFolder):
             f"plugin {PLUGIN or 'mosquitto_dynamic_security.so'}\n"
             f"plugin_opt_config_file {file}\n{more}")), code=code, more=("--replace",))
 
-    def rights(self, port, name, topics=TOPICS, filters=FILTERS, client_id="c"):
+    def rights(self, port, name, topics=TOPICS, filters=FILTERS, client_id=""):
         """What it may publish and subscribe to; None if it cannot log in."""
         with Probe(port) as probe:
-            if not probe.logs_in(client_id, name, name and "secret"):
+            # The session of the previous user may still hold that user's client ID.
+            if not probe.logs_in(client_id or f"of-{name}", name, name and "secret"):
                 return None
             return ({x for x in topics if probe.may_publish(x)},
                     {x for x in filters if probe.may_subscribe(x)})
@@ -74,8 +76,7 @@ class Case(InFolder):
 class BesideMosquitto(Case):
     @contextlib.contextmanager
     def both(self, content, more=""):
-        with socket.create_server(("127.0.0.1", 0)) as free:
-            port = free.getsockname()[1]
+        port = free_port()
         self.take(content, more, port)
 
         def listens():
@@ -174,7 +175,7 @@ class Conversion(Case):
             self.take({**content, **more})
             with self.serving() as broker:
                 self.assertEqual(expected, self.rights(broker.port, "ann", ["ann/c", "ann/d"],
-                                                       ["ann/#", "b/#", "a"]))
+                                                       ["ann/#", "b/#", "a"], client_id="c"))
 
     def test_the_file_can_be_imported_alone(self):
         file = self.write("security.json", json.dumps(document([client("ann")], [])))

@@ -75,10 +75,12 @@ class RealBackup(Case):
             for name, client_id, password, expected in (
                     ("atm@north", "a", "own", "atm/cash atm/door"),
                     ("till@north", "b", "own", "atm/door"),
-                    ("till@north", "kiosk", "own", "atm/door kiosk"),
-                    ("atm@south", "kiosk", "global", "news")):
+                    ("till@north", "kiosk", "own", "atm/door kiosk")):
                 self.assertEqual(expected, self.allowed(broker, name, topics, client_id, password))
             self.assertEqual("north/atm/cash", office.take(1)[0][0])
+        # In the first broker, the session of north's kiosk could still hold the client ID.
+        with self.serving() as broker:
+            self.assertEqual("news", self.allowed(broker, "atm@south", topics, "kiosk", "global"))
 
 
 class Conditions(Case):
