@@ -231,11 +231,18 @@ class Order(BridgeCase):
                 line.sendall({0x10: packet(0x20, b"\0\0\0"),
                               0xC0: packet(0xD0, b"")}.get(received[1], b""))
 
+        def are_all_in_flight() -> bool:
+            # Filling ends after 20 ms, so a pause makes a shorter batch, which would stay forever.
+            if 0 < self.expect(200, "GET", "/actions/mqtt:b/metrics")["metrics"]["inflight"] < 500:
+                self.expect(204, "PUT", "/actions/mqtt:b/enable/false")
+                self.expect(204, "PUT", "/actions/mqtt:b/enable/true")
+            return len(set(unanswered)) == 500
+
         self.expect(204, "PUT", "/actions/mqtt:b/enable/false")
         self.send(["t/same"] * 500)
         with self.line.diverted(never_acknowledge):
             self.expect(204, "PUT", "/actions/mqtt:b/enable/true")
-            eventually(lambda: len(set(unanswered)) == 500, lambda: len(set(unanswered)))
+            eventually(are_all_in_flight, lambda: len(set(unanswered)))
 
     def test_no_later_topic_goes_first_after_a_short_outage(self) -> None:
         for failures in (1, 2, 3, 4):

@@ -94,7 +94,7 @@ class Tests(RulesCase):
                         b'{"door":"undefined","order":null}'):
             self.send(payload)
         self.assertEqual(self.door.take(1), [("out/undefined/cmd", b"null")])
-        self.assertEqual([x["reason"].split(" is missing")[0] for x in self.letters()],
+        self.assertEqual([x["reason"].split(" is missing")[0] for x in eventually(self.letters)],
                          ["${door} of topic", "${door} of topic", "${o} of payload"])
         self.counted({"actions.success": 1, "actions.failed": 3})
 

@@ -66,7 +66,8 @@ class Gateway:
                 if step in ("finish", "put") and response.status == 200:
                     gateway.versions[key] += 1
                 gateway.answered.append((step, response.status))
-                gateway.pause(f"after {step}")
+                if response.status == 200:  # A stale request must not use up the next hold.
+                    gateway.pause(f"after {step}")
                 self.respond(response.status, content, response.getheader("ETag"))
 
             def respond(self, status: int, content: bytes, etag: str | None = None) -> None:

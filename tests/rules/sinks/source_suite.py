@@ -129,7 +129,7 @@ class AnySource(unittest.TestCase):
         wait_until_it_says_why()
         expect(200, "PUT", "/rules/r", {"enable": True})
         self.assertEqual(["meanwhile"], self.received(self.device())[-1:])
-        self.assertEqual("connected", self.source.shown()["status"])
+        self.source.wait_until_connected()
 
     def test_a_paused_node_does_not_publish_after_its_successor(self) -> None:
         cluster = self.start_in_cluster()

@@ -107,7 +107,8 @@ class Suite(unittest.TestCase):
                          (sink.place, sink.id, topic_of(sink.place, n)))
         self.assertEqual(json.loads(letter["payload"]), {"n": n, "text": text})
         self.assertTrue(letter["reason"])
-        self.assertEqual([x["payload"] for x in sink.stored_dead_letters()], [letter["payload"]])
+        stored = eventually(sink.stored_dead_letters, sink.state)
+        self.assertEqual([x["payload"] for x in stored], [letter["payload"]])
         if not text.isdigit():  # Times and ports have any digits.
             self.assertNotIn(text[:40], sink.operator.broker.log())
 
