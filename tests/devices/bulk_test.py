@@ -30,9 +30,14 @@ class Bulk(unittest.TestCase):
         self.assertEqual(count, report["created"] + report["updated"], report)
 
     def growth(self, metric: str, work: Callable[[], object]) -> float:
-        before: float = self.broker.metric(metric)
+        def settled() -> float:
+            """Another thread writes the rows, and counts a write only when it is done."""
+            eventually(lambda: self.broker.metric("troupe_storage_state_writes_queued") == 0)
+            return float(self.broker.metric(metric))
+
+        before = settled()
         work()
-        return float(self.broker.metric(metric) - before)
+        return settled() - before
 
     def test_a_log_entry_has_at_most_1024_devices_of_an_import(self) -> None:
         self.assertGreaterEqual(self.growth(ENTRIES, lambda: self.import_devices(16_384)), 16)

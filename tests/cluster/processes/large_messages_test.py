@@ -96,7 +96,7 @@ class Traffic(Case):
         self.assert_limit_is_in_force(self.a)
 
     def test_a_payload_reaches_each_of_the_other_nodes_once(self):
-        leader = self.cluster.node(self.cluster.leaders()[0])
+        leader = self.cluster.node(eventually(lambda: self.cluster.leaders().get(0)))
         followers = [x for x in self.cluster.nodes if x is not leader]
         archives = [self.client(x, "archive-" + x.name, **DURABLE) for x in followers]
         for archive in archives:
