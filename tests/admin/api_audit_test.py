@@ -8,6 +8,7 @@ from typing import Any
 from tests.support.api import Api, administrator, log_in
 from tests.support.api_access import api_with_key, response_of
 from tests.support.broker import Broker
+from tests.support.waiting import eventually
 
 PASSWORD = "the right password"
 
@@ -101,8 +102,10 @@ class Entries(AuditCase):
         self.root.post("/publish", command, 202)
         self.broker.ask("publish", "doors/back", "--qos", "1")
         backend.post("/publish/bulk", [{**command, "topic": "till"}] * 3000, 202)
-        chains = {x["name"]: x for x in self.root.get("/audit/verify")["chains"]}
-        self.assertLess(chains["command"]["entries"], 3000)
+        # The chain begins with its first stored entry, for which a request waits only a second.
+        eventually(lambda: any(x["name"] == "command" and x["entries"] < 3000
+                               for x in self.root.get("/audit/verify")["chains"]),
+                   lambda: self.root.get("/audit/verify"))
         self.assertEqual([("doors/front", "change")],
                          self.entries("kind=command&who=user+root", "detail", "chain"))
         self.assertEqual([("doors/back", "change")],

@@ -21,7 +21,10 @@ class ForwardingCase(unittest.TestCase):
     is_troupe = False
 
     def setUp(self):
+        # With its own short Keep Alive, the link's idle publisher gets a new client ID at each
+        # health check, which shifts the pages of a list.
         self.other = self.enterContext(OtherBroker("allow_anonymous=true", "node.name=old",
+                                                   "mqtt.server_keepalive=600",
                                                    is_troupe=self.is_troupe))
         self.broker = self.enterContext(
             linked_broker(self.other, "allow_anonymous=true"))
@@ -110,6 +113,8 @@ class Lists(ForwardingCase):
             self.enterContext(Client(port)).connect(name).subscribe(f"tills/{name}", 1)
         with self.other.api() as there:
             eventually(lambda: len(there.data("/clients?_like_clientid=till-")) == 7)
+            # The link's publisher connects independently of its source.
+            eventually(lambda: len(there.data("/clients?_like_clientid=troupe-move-")) >= 2)
         for limit in (1, 2, 3, 4, 5, 11, 100):
             for path, key in (("/clients?", "clientid"), ("/subscriptions?", "clientid"),
                               ("/clients?_like_clientid=till-&", "clientid"),

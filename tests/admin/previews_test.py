@@ -101,7 +101,12 @@ class Case(unittest.TestCase):
         return self.broker.ask(*line.split(), *words, "--dry-run")
 
     def check(self, line: str, expected: dict[str, object], *tenants: str) -> None:
-        reply = self.dry_run(line)
+        def complete_reply() -> Any:
+            """A count gives up after a second, and then has only a lower bound."""
+            reply = self.dry_run(line)
+            return all(x["precision"] != "at_least" for x in reply["affected"]) and reply
+
+        reply = eventually(complete_reply, f"the count is never complete: {line}")
         self.assertEqual((expected, list(tenants)), (numbers(reply), reply["tenants"]), line)
 
 
