@@ -144,9 +144,9 @@ class Tenants(Case):
         leave(self.port_of("south"), "other", "#")
         fill(self.client("till-south", port=self.port_of("south")), "pay", 10)
         self.restart_at(NIGHT)
-        self.disk.report_free(1_280 * MEGABYTE)  # The share is 10.8 MB.
         till = self.client("till", port=self.port_of("north"))
-        fill(till, "pay", 102)
+        fill(till, "pay", 102)  # It needs its subscriber to the end, so the share shrinks later.
+        self.disk.report_free(1_280 * MEGABYTE)  # The share is 10.8 MB.
         self.publish_until_reclaimed(till, "pay/0", 1)
         self.assertTrue(self.is_kept("other", self.port_of("south")))
 

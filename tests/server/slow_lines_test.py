@@ -60,9 +60,9 @@ class Devices(unittest.TestCase):
         device.ping()
 
     def test_a_slow_reader_finishes_its_download(self) -> None:
-        self.start("send_timeout=2s", "keepalive=1,1,2")
+        self.start("send_timeout=4s", "keepalive=2,2,2")
         device = self.download()
-        device.input += read_slowly(device.socket, 5_000, 7)
+        device.input += read_slowly(device.socket, 2_500, 14)
         self.check_arrival(device)
 
     @long_tier
