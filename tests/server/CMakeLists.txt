@@ -72,7 +72,7 @@ if(TROUPE_CURL)
   also_with_long_cases(server_move_link NEEDS cluster)
   troupe_scripts(server TIER standard LABELS server SCRIPTS move_back)
   also_with_long_cases(server_move_back NEEDS cluster)
-  troupe_scripts(server TIER standard LABELS server SCRIPTS move_sessions)
+  troupe_scripts(server TIER standard LABELS server NEEDS cryptography SCRIPTS move_sessions)
   also_with_long_cases(server_move_sessions NEEDS cluster)
 endif()
 # Moves gigabytes.

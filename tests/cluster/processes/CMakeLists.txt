@@ -46,8 +46,8 @@ troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 900 SCRIPTS
 troupe_scripts(cluster_processes TIER long LABELS members TIMEOUT 1800 SCRIPTS many_new_disks)
 troupe_scripts(cluster_processes TIER standard LABELS members SCRIPTS rolled_back)
 troupe_scripts(cluster_processes TIER long LABELS members SCRIPTS resets)
-troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPTS tickets
-  known_logins)
+troupe_scripts(cluster_processes TIER standard LABELS members NEEDS cryptography TIMEOUT 900
+  SCRIPTS tickets known_logins)
 also_with_long_cases(cluster_processes_tickets cluster_processes_known_logins)
 troupe_scripts(cluster_processes TIER standard LABELS members TIMEOUT 900 SCRIPTS repair)
 also_with_long_cases(cluster_processes_repair)
