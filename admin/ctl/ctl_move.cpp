@@ -21,7 +21,7 @@ namespace json = boost::json;
 using server::number_in;
 using server::text_in;
 
-constexpr std::size_t named_max = 10; ///< of the unknown clients
+constexpr std::size_t named_max = 10; ///< of the clients of one kind
 
 std::string print_report(const json::value& answer) {
   const auto& report = answer.as_object();
@@ -34,14 +34,18 @@ std::string print_report(const json::value& answer) {
     + text_in(report, "no_session") + ". Unknown: " + text_in(report, "unknown")
     + (is_dry_run ? ". Would fail: " : ". Failed: ") + text_in(report, "failed")
     + ".\n";
-  if (auto ids = server::texts_in(report, "unknown_ids"); !ids.empty()) {
+  const auto name_some = [&](std::string_view list, const char* title) {
+    auto ids = server::texts_in(report, list);
+    const bool has_more = ids.size() > named_max;
     ids.resize(std::min(ids.size(), named_max));
-    text += "Neither broker knows these client IDs, so check their spelling: "
-            + server::printable(boost::algorithm::join(ids, ", "))
-            + (number_in(report, "unknown") > ids.size()
-                 ? ", and more, which --json lists.\n"
-                 : ".\n");
-  }
+    if (!ids.empty())
+      text += title + server::printable(boost::algorithm::join(ids, ", "))
+              + (has_more ? ", and more, which --json lists.\n" : ".\n");
+  };
+  name_some("no_session_ids", "Neither broker has a session of these clients, "
+                              "so no message waits for them: ");
+  name_some("unknown_ids",
+            "Neither broker knows these client IDs, so check their spelling: ");
   if (is_dry_run)
     text += "This was a dry run, so nothing has changed.\n";
   if (number_in(report, "dead_letters") != 0)
@@ -97,6 +101,8 @@ int hand_over_list(const ctl_exchange& ask, const json::object& with,
     run.read_subscriptions();
   run.check();
   run.remember(Takes);
+  if (text_in(with, "ignore_unlinked") != "true")
+    run.demand_linked_topics();
   const auto saved = Takes && !is_dry_run ? run.save_subscriptions() : "";
   auto report = run.go_through_branches();
   if (!saved.empty())
@@ -179,6 +185,9 @@ constexpr ctl_argument take_arguments[] = {
    "Succeed even if neither broker knows some client IDs",
    ctl_argument::kind::flag},
   groups_option,
+  {"--ignore-unlinked", "ignore_unlinked",
+   "Also move clients with subscriptions that move.topics does not cover",
+   ctl_argument::kind::flag},
   {"--save", "save",
    "The file to which the subscriptions are appended; by default "
    "FILE.subscriptions.jsonl"}};

@@ -149,6 +149,19 @@ void move_run::remember(bool with_subscriptions) const {
     move_runs::show(path + " cannot be written, so the next run starts anew");
 }
 
+void move_run::demand_linked_topics() const {
+  for (const auto& branch : branches_)
+    for (const auto& id : branch.second)
+      if (const auto* filter =
+            clients_.at(id).as_object().if_contains("unlinked"))
+        throw ctl_failure{
+          server::exit_failure,
+          server::printable("move.topics does not cover the subscription "
+                            + json::serialize(*filter) + " of the client " + id)
+            + ", which would miss what is published on the other broker; "
+              "extend move.topics, or add --ignore-unlinked"};
+}
+
 std::string move_run::save_subscriptions() const {
   auto path = server::text_in(with_, "save");
   if (path.empty())
@@ -205,13 +218,15 @@ json::object move_run::go_through_branches() {
     report["to_move"] = 0;
   else
     report.insert({{"moved", 0}, {"messages", 0}, {"dead_letters", 0}});
-  report["errors"].emplace_array();
-  report["unknown_ids"].emplace_array();
+  for (const auto* name : {"errors", "unknown_ids", "no_session_ids"})
+    report[name].emplace_array();
   for (const auto& [name, listed] : branches_) {
     json::object branch{{"branch", name}, {"listed", listed.size()}};
     std::vector<std::string> ids;
     for (const auto& id : listed) {
       count(branch, place_of(id), 1);
+      if (place_of(id) == "no_session")
+        report.at("no_session_ids").as_array().emplace_back(id);
       if (place_of(id) == "unknown")
         report.at("unknown_ids").as_array().emplace_back(id);
       else if (is_dry_run)

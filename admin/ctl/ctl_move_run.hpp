@@ -23,6 +23,8 @@ public:
   /// Writes `FILE.checked.json`. It spares the next `take` the listing, and
   /// remembers clients that leave nothing behind when they are disconnected.
   void remember(bool with_subscriptions) const;
+  /// Throws if a client would miss what is published on the other broker.
+  void demand_linked_topics() const;
   /// Appends, because the other broker no longer has what earlier runs took.
   /// @returns the path.
   std::string save_subscriptions() const;

@@ -130,6 +130,9 @@ json::object entry_of(const handover& batch, const moved_client& client,
   for (const auto& one : client.subscriptions)
     rows.push_back(json::object{{"topic", one.filter},
                                 {"qos", std::to_underlying(one.qos)}});
+  for (const auto& one : client.subscriptions)
+    if (takes && !is_linked(batch.link().topics, one.filter))
+      entry["unlinked"] = one.filter;
   entry["connected_at"] =
     client.there ? text_in(*client.there, "connected_at") : "";
   entry["error"] =

@@ -1,6 +1,7 @@
 #include "admin/move/listed_filters.hpp"
 
 #include "admin/move/handover.hpp"
+#include "admin/operations/access/key_bindings.hpp"
 #include "admin/operations/errors.hpp"
 #include "net/drivers/url.hpp"
 #include "protocol/topic.hpp"
@@ -10,6 +11,13 @@
 #include <ranges>
 
 namespace troupe::admin::move {
+
+bool is_linked(const std::vector<std::string>& topics, std::string_view sent) {
+  const auto parsed = protocol::parse_subscription_filter(sent);
+  return parsed && std::ranges::any_of(topics, [&](const auto& linked) {
+           return filter_covers(linked, parsed.value().filter);
+         });
+}
 
 listed_filters::listed_filters(rules::connectors::emqx_api& api,
                                std::string_view groups)

@@ -11,6 +11,9 @@
 
 namespace troupe::admin::move {
 
+/// Whether `move.topics` covers all that a subscription can receive.
+bool is_linked(const std::vector<std::string>& topics, std::string_view sent);
+
 /// Finds the filters that clients have written. EMQX scans all subscriptions
 /// for each question, so the answers are kept. One thread at a time.
 class listed_filters {

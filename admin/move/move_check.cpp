@@ -7,7 +7,6 @@
 #include "admin/move/arrivals.hpp"
 #include "admin/move/listed_filters.hpp"
 #include "admin/move/preparation.hpp"
-#include "admin/operations/access/key_bindings.hpp"
 #include "admin/operations/devices/device_lookups.hpp"
 #include "admin/operations/errors.hpp"
 #include "admin/operations/node_services.hpp"
@@ -263,9 +262,7 @@ private:
     if (!parsed)
       return report("subscription_refused", client_id, sent);
     const auto filter = parsed.value().filter;
-    if (std::ranges::none_of(basis_.link->topics, [&](const auto& linked) {
-          return filter_covers(linked, filter);
-        }))
+    if (!move::is_linked(basis_.link->topics, sent))
       report("not_linked", client_id, sent);
     if (!basis_.access.authorization)
       return;

@@ -27,7 +27,8 @@ BOOST_DESCRIBE_STRUCT(list_remote_subscriptions, (), (devices, page))
 
 /// Returns an entry for each client, as in `text`, with `here`, `there`,
 /// `known`, and the `error` that a hand-over would meet. Except for `count`, it
-/// refuses a client that does not fit the tenant. It changes nothing.
+/// refuses a client that does not fit the tenant. It changes nothing. For a
+/// `take`, `unlinked` is a filter of the client that the link does not cover.
 struct check_moved_devices {
   static constexpr operation_traits traits{.name = "move check list",
                                            .takes_long = true};

@@ -262,7 +262,7 @@ class Sessions(MoveCase):
         self.send(self.other.port, "cmd/a", [*numbers(50, 100), b"same", b"same"])
         self.send(self.other.port, "cmd/b", numbers(0, 3))
         listed = self.list_of("a", "b")
-        report = self.move("take", listed)
+        report = self.move("take", listed, "--ignore-unlinked")
         self.assertEqual([report[x] for x in ("moved", "no_session", "messages")], [2, 0, 106])
         self.assertIn("outlet: 2 of 2 clients", self.errors)
         eventually(lambda: not self.is_there("a"))
@@ -424,7 +424,7 @@ class Sessions(MoveCase):
         self.start()
         self.sleeper(self.other.port, "a", "$share/workers/data/#")
         listed = self.list_of("a")
-        self.move("take", listed)
+        self.move("take", listed, "--ignore-unlinked")
         self.send(self.broker.port, "data/1", [b"reading"])
         self.assertIn("shared group", self.move("back", listed, code=1)["errors"][0]["error"])
         self.assertEqual(self.wake(self.broker.port, "a", "data/1"), [b"reading"])
@@ -508,7 +508,7 @@ class Sessions(MoveCase):
         self.start(f"auth.acl.file={acl}")
         self.sleeper(self.other.port, "a", "cmd/a", "secret/a")
         self.send(self.other.port, "secret/a", [b"queued"])
-        self.move("take", self.list_of("a"))
+        self.move("take", self.list_of("a"), "--ignore-unlinked")
         self.send(self.broker.port, "secret/a", [b"later"])
         self.assertEqual(self.device(self.broker.port, "a").receive()[0], DISCONNECT)
         self.assertEqual(self.wake(self.broker.port, "a"), [])
@@ -528,7 +528,7 @@ class Sessions(MoveCase):
         self.start()
         self.sleeper(self.other.port, "a", "cmd/a", 'odd/"quoted" 文字')
         listed = self.list_of("a")
-        self.move("take", listed)
+        self.move("take", listed, "--ignore-unlinked")
         saved = pathlib.Path(self.move("take", listed)["saved"])
         self.broker.end(signal.SIGKILL)
         device = self.device(self.other.port, "a")
@@ -663,7 +663,8 @@ class EmqxSessions(MoveCase):
         proxy = self.enterContext(ThreadedServer(queue.converse))
         self.broker = self.enterContext(Broker(*self.other.link_settings(
             username="troupe", server=f"127.0.0.1:{proxy.port}")))
-        self.assertEqual(self.move("take", self.list_of("atm-1"))["messages"], 500)
+        report = self.move("take", self.list_of("atm-1"), "--ignore-unlinked")
+        self.assertEqual(report["messages"], 500)
         self.assertEqual(self.wake(self.broker.port, "atm-1", "local/a"), numbers(0, 500))
 
     def test_shared_subscriptions_keep_their_groups_and_their_empty_levels(self):
@@ -678,13 +679,13 @@ class EmqxSessions(MoveCase):
         self.assertEqual(self.filters_here(), [])
         self.assertEqual(self.move("check", code=1)["counts"]["subscription_ambiguous"], 3)
         self.move("check", "--groups", "desk")
-        self.move("take", listed, "--groups", "none,desk")
+        self.move("take", listed, "--groups", "none,desk", "--ignore-unlinked")
         self.assertEqual(self.filters_here(), filters)
 
     def test_a_leading_slash_needs_no_names_of_groups_if_the_list_shows_them_all(self):
         self.start(like_emqx=True)
         self.sleeper(self.other.port, "a", "$share/desk//outlet/7", "$share/desk/x", "/plain")
-        self.move("take", self.list_of("a"))
+        self.move("take", self.list_of("a"), "--ignore-unlinked")
         self.assertEqual([x for _, x in self.filters_here()],
                          ["$share/desk//outlet/7", "$share/desk/x", "/plain"])
 
@@ -984,8 +985,21 @@ class Lists(MoveCase):
         self.assertEqual(self.move("back", listed, code=1)["moved"], 1)
         self.assertEqual(self.figures(), [[4, 0, 1, 1, 2]])
         self.add_user("offline", "")
-        self.move("take", self.list_of("atm-1", "clean", "offline"))
+        report = self.move("take", self.list_of("atm-1", "clean", "offline"))
+        self.assertEqual(report["no_session_ids"], ["clean", "offline"])
         self.assertEqual(self.figures(), [[3, 1, 0, 2, 0]])
+
+    def test_a_client_that_would_miss_its_commands_is_refused(self):
+        self.start()
+        self.sleeper(self.other.port, "atm-1")
+        self.sleeper(self.other.port, "atm-2", "cmd/atm-2", "config/atm-2")
+        listed = self.list_of("atm-1", "atm-2")
+        for options in [], ["--dry-run"]:
+            self.move("take", listed, *options, code=1)
+            self.assertIn('"config/atm-2" of the client atm-2', self.errors)
+        self.assertFalse(self.is_here("atm-1"))
+        self.assertEqual(self.move("take", listed, "--ignore-unlinked")["moved"], 2)
+        self.assertEqual(self.move("back", listed)["moved"], 2)
 
     def test_a_list_may_be_one_client_id_in_each_line(self):
         self.start()
@@ -1118,7 +1132,8 @@ class Clusters(MoveCase):
         payloads = [x.ljust(10_000) for x in numbers(0, 1000)]
         self.send(self.other.port, "local/a", payloads)
         for action in ("take", "back", "take"):
-            report = self.move(action, self.list_of("a"), timeout=16 * PATIENCE)
+            options = ["--ignore-unlinked"] if action == "take" else []
+            report = self.move(action, self.list_of("a"), *options, timeout=16 * PATIENCE)
             self.assertEqual(report["messages"], 1000)
         self.assertTrue(self.wake(self.broker.port, "a", "local/a") == payloads)
 
