@@ -20,13 +20,13 @@ inline constexpr query_options job_queries{.timeout =
 /// A shard's number, and what it has done for a job.
 using job_in_shard = std::pair<std::uint16_t, devices::job_progress>;
 
-/// The most devices in one command, which occupies a reactor while it is
+/// The most devices in one command, behind which messages wait while it is
 /// applied. Each device may get the job's document, so a large one makes the
 /// commands smaller, and so does the update of a shadow.
 inline std::size_t job_batch_size(const devices::job& subject) noexcept {
   constexpr std::size_t notified_bytes_max = std::size_t{1} << 20;
   return std::min(notified_bytes_max / (subject.document.size() + 1),
-                  devices::change_items_max / (subject.sets_desired ? 2 : 1));
+                  devices::change_items_max / (subject.sets_desired ? 8 : 4));
 }
 
 /// One step and its result. It goes on with the other shards if one fails.
