@@ -75,8 +75,8 @@ class Operations(contextlib.ExitStack):
         time.sleep(seconds)
         return (total_cpu_seconds(pids) - before) / seconds
 
-    def settle(self) -> None:
-        deadline = time.monotonic() + SETTLING_MAX_S
+    def settle(self, seconds_max: float = SETTLING_MAX_S) -> None:
+        deadline = time.monotonic() + seconds_max
         while self.busy_cores(0.5) > self.calm_cores + 0.2 and time.monotonic() < deadline:
             pass
 
@@ -161,6 +161,7 @@ class Operations(contextlib.ExitStack):
     def delete_job(self) -> None:
         self.call("DELETE", "/jobs/reboot")
         self.until(lambda: not self.call("GET", "/jobs")["data"])
+        self.settle(DEADLINE_S)  # The executions are erased after the job has left the list.
 
     def delete_sessions(self) -> None:
         self.call("POST", "/clients/kickout/bulk", self.names[2::10][:1_000])
