@@ -32,7 +32,7 @@ void check_max_version(const config::settings& settings) {
       directory + " has data of cluster version " + std::to_string(found)
       + ", but cluster.max_version is " + std::to_string(limit)
       + ": remove that setting. To go back after a finalized upgrade, restore "
-        "a backup from before it"};
+        "an earlier backup with the earlier release"};
 }
 
 void upgrade_single_node(actors::node& node, log_writer& log) {
