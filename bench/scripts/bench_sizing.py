@@ -57,7 +57,8 @@ class Plan:
 
 
 # Each of these applies only if one shard does not serve its devices.
-PLANS = (Plan(100_000, 3, 0, 16), Plan(2_000_000, 6, 0, 16), Plan(20_000_000, 9, 20, 64))
+PLANS = (Plan(100_000, 3, 0, 16), Plan(500_000, 3, 0, 16), Plan(2_000_000, 6, 0, 16),
+         Plan(20_000_000, 9, 20, 64))
 
 # The section, load and measure of each figure that the table needs.
 SOURCES: dict[str, tuple[str | None, str, str]] = {
@@ -114,9 +115,9 @@ def one_shard_rate(costs: Costs) -> float:
 
 
 def one_shard_devices(costs: Costs) -> float:
-    """A fleet beyond the measured one is not promised."""
+    """Rounded down. A fleet beyond the measured one is not promised."""
     per_device = 1 / MESSAGE_INTERVAL_S + 1 / COMMAND_INTERVAL_S
-    return min(FULL.sessions, one_shard_rate(costs) / per_device)
+    return min(FULL.sessions, one_shard_rate(costs) / per_device // 100_000 * 100_000)
 
 
 def machine(cores: float, memory_bytes: float) -> str:

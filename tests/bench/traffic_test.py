@@ -196,25 +196,25 @@ class SizingTest(unittest.TestCase):
 
     def test_the_table_follows_from_the_costs(self):
         text = bench_sizing.render_sizing(self.COSTS)
-        for line in ("| Devices | 100,000 | 2,000,000 | 20,000,000 |",
-                     "| Storing node: memory, GB | 1.4 | 8.9 | 4.5 |",
-                     "| Storing node: disk for devices, GB | 0.06 | 0.6 | 4 |",
-                     "| Storing node: cores | 0.68 | 2.2 | 9.2 |",
-                     "| Storing node: log writes, MB/s | 0.73 | 7.3 | 49 |",
-                     "| Edge node: memory, GB | - | - | 21 |",
-                     "| Edge node: cores | - | - | 2 |",
-                     "core-seconds of all nodes | 120 | 2,400 | 24,000 |",
-                     "seconds with 8 cores per node | 5 | 50 | 100 |",
-                     "| Storing node: machine | 4 cores, 8 GB | 4 cores, 32 GB | 16 cores, 32 GB |",
-                     "without TLS | 50 | 1,000 | 10,000 |",
-                     "argon2id: further seconds | 2,200 | 18,000 | 47,000 |"):
+        for line in ("| Devices | 100,000 | 500,000 | 2,000,000 | 20,000,000 |",
+                     "| Storing node: memory, GB | 1.4 | 5.7 | 8.9 | 4.5 |",
+                     "| Storing node: disk for devices, GB | 0.06 | 0.3 | 0.6 | 4 |",
+                     "| Storing node: cores | 0.68 | 1.4 | 2.2 | 9.2 |",
+                     "| Storing node: log writes, MB/s | 0.73 | 3.7 | 7.3 | 49 |",
+                     "| Edge node: memory, GB | - | - | - | 21 |",
+                     "| Edge node: cores | - | - | - | 2 |",
+                     "core-seconds of all nodes | 120 | 600 | 2,400 | 24,000 |",
+                     "seconds with 8 cores per node | 5 | 25 | 50 | 100 |",
+                     "machine | 4 cores, 8 GB | 4 cores, 16 GB | 4 cores, 32 GB | 16 cores, 32 GB |",
+                     "without TLS | 50 | 250 | 1,000 | 10,000 |",
+                     "argon2id: further seconds | 2,200 | 11,000 | 18,000 | 47,000 |"):
             self.assertIn(line, text)
 
     def test_one_shard_is_planned_for_as_many_devices_as_its_leader_serves(self):
-        for busiest_us, shards, limit in ((35, "1 | 16", "20,000 messages a second, or 1,100,000"),
+        for busiest_us, shards, limit in ((35, "1 | 16", "20,000 messages a second, or 1,000,000"),
                                           (14, "1 | 1", "50,000 messages a second, or 2,000,000")):
             text = bench_sizing.render_sizing({**self.COSTS, "peak_busiest_us": busiest_us})
-            self.assertIn(f"| Shards | {shards} | 64 |", text)
+            self.assertIn(f"| Shards | 1 | {shards} | 64 |", text)
             self.assertIn(f"One shard serves {limit} of these devices.", text)
 
     def test_the_page_for_planning_has_the_published_limits_of_one_shard(self):
