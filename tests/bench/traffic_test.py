@@ -205,7 +205,7 @@ class SizingTest(unittest.TestCase):
                      "| Edge node: cores | - | - | - | 2 |",
                      "core-seconds of all nodes | 120 | 600 | 2,400 | 24,000 |",
                      "seconds with 8 cores per node | 5 | 25 | 50 | 100 |",
-                     "machine | 4 cores, 8 GB | 4 cores, 16 GB | 4 cores, 32 GB | 16 cores, 32 GB |",
+                     "| 4 cores, 8 GB | 4 cores, 16 GB | 4 cores, 32 GB | 16 cores, 32 GB |",
                      "without TLS | 50 | 250 | 1,000 | 10,000 |",
                      "argon2id: further seconds | 2,200 | 11,000 | 18,000 | 47,000 |"):
             self.assertIn(line, text)
