@@ -6,6 +6,7 @@ made for them. One directory has everything.
 """
 
 import dataclasses
+import fcntl
 import json
 import os
 import pathlib
@@ -271,7 +272,9 @@ def extend(at: pathlib.Path, count: int, edges: int = 0, zones: Sequence[str] = 
     return new
 
 
-def make_certificates(certs: pathlib.Path, nodes: list[Node]) -> None:
+def make_certificates(certs: pathlib.Path, nodes: list[Node], lock: int) -> None:
+    """@param lock  is inherited by `troupe certs`, which can outlive a killed command"""
+    fcntl.flock(lock, fcntl.LOCK_EX)
     missing = [x.name for x in nodes if not (certs / f"{x.name}.pem").exists()]
     if not missing:
         return
@@ -282,7 +285,7 @@ def make_certificates(certs: pathlib.Path, nodes: list[Node]) -> None:
         (target / f"{name}.key").unlink(missing_ok=True)  # of a command that was killed
     made = subprocess.run([PROGRAM, "certs", str(target),
                            *(word for name in missing for word in ("--node", name))],
-                          capture_output=True, text=True, check=False)
+                          capture_output=True, text=True, check=False, pass_fds=[lock])
     if made.returncode != 0:
         raise Failed(made.stderr.strip())
     target.rename(certs)
@@ -297,7 +300,11 @@ def node_list(node: Node, nodes: list[Node]) -> str:
 def prepare(at: pathlib.Path, nodes: list[Node]) -> None:
     """Makes the files that are not there yet."""
     certs = at / "certs"
-    make_certificates(certs, nodes)
+    lock = os.open(at, os.O_DIRECTORY)
+    try:
+        make_certificates(certs, nodes, lock)
+    finally:
+        os.close(lock)
     for x in nodes:
         x.folder.mkdir(exist_ok=True)
         file = x.folder / "troupe.toml"

@@ -125,9 +125,12 @@ def wait_until_placed(nodes: list[Node]) -> None:
 
     def has_changed() -> bool:
         nonlocal shown, settled
-        placement = cluster.status(nodes).get("placement")
-        settled = bool(placement and placement["settled"]) or not all(x.pid for x in nodes)
-        if not placement or placement["text"] == shown:
+        status = cluster.status(nodes)
+        placement = status.get("placement")
+        settled = not all(x.pid for x in nodes) or bool(
+            placement and placement["settled"]
+            and all(one["follows"] for x in status["shards"] for one in x["replicas"]))
+        if not placement or placement["text"] == shown or len(cluster.storing(nodes)) <= 3:
             return settled
         shown = placement["text"]
         print(shown, file=sys.stderr, flush=True)
@@ -151,7 +154,7 @@ def carry_out(args: argparse.Namespace) -> None:
     elif args.what == "start":
         nodes = cluster.start(at, args.nodes, args.edges, args.zones or (), args.replicas,
                               args.site or "")
-        if len(cluster.storing(nodes)) > 3:
+        if len(cluster.storing(nodes)) > 1:
             wait_until_placed(nodes)
     elif args.what == "add":
         nodes = cluster.add(at, args.nodes or int(not args.edges), args.edges or 0,
