@@ -93,9 +93,11 @@ class Client:
     def subscribe(self, topic, options=0, properties=b"", code=None):
         """@param code  that is right; None: any that is no refusal."""
         self.send_data(subscribe_packet(self.version, topic, options, 1, properties))
-        early = b""  # A group's backlog may precede the SUBACK, and stays for `receive`.
+        # Live messages and a group's backlog may precede the SUBACK, and stay for `receive`.
+        early = b""
         is_shared = topic[:7] in ("$share/", b"$share/")
-        while (answer := self.receive()) and answer[0] == PUBLISH and is_shared:
+        while (answer := self.receive()) and answer[0] == PUBLISH \
+                and (is_shared or not read_publish(self.version, *answer[1:]).retain):
             early += packet(*answer[1:])
         self.input[:0] = early
         assert answer and answer[0] == SUBACK, f"expected type {SUBACK}, got {answer}"
