@@ -30,7 +30,7 @@ std::string print_report(const json::value& answer) {
     (is_dry_run ? "Clients to move: " + text_in(report, "to_move")
                 : "Sessions moved: " + text_in(report, "moved") + ", with "
                     + text_in(report, "messages") + " messages")
-    + ". Moved before: " + text_in(report, "already") + ". Without a session: "
+    + ". Already there: " + text_in(report, "already") + ". Without a session: "
     + text_in(report, "no_session") + ". Unknown: " + text_in(report, "unknown")
     + (is_dry_run ? ". Would fail: " : ". Failed: ") + text_in(report, "failed")
     + ".\n";
