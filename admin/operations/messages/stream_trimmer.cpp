@@ -148,7 +148,7 @@ private:
       budget_ = std::max(
         bytes - bytes / 10,
         actors::share_of(shared_.options.stream_storage_percent, room, 0));
-      budget_until_ = now + budget_duration;
+      budget_until_ = *budget_ < bytes ? now + budget_duration : now;
     }
     return *budget_;
   }

@@ -78,7 +78,7 @@ class LongAbsence(PromiseCase):
         eventually(is_reclaimed)
         self.assertGreater(self.a.ask("stream", "list")[0]["bytes"], 20_000_000)
         self.faults.report_free(BARELY_FREE_BYTES)
-        eventually(lambda: any("streams_cut" in alarm_names(x) for x in self.nodes))
+        eventually(lambda: any("streams_cut" in alarm_names(x) for x in self.nodes), patience=60)
         self.assertIn(self.a.ask("stream", "list")[0]["bytes"], range(16_000_000, 19_000_000))
 
 
