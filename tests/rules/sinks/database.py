@@ -16,6 +16,8 @@ from tests.support.waiting import eventually
 
 class Suite(suite.Suite):
     target: Database
+    #: A part of the server's error for the text `card-4111` in an integer column.
+    rejection = "card-4111"
 
     def expect_rows(self, sink: Sink, query: str, rows: list[list[str]]) -> None:
         eventually(lambda: self.target.sql(query) == rows,
@@ -36,9 +38,9 @@ class Suite(suite.Suite):
             device.connect("till").publish_acked(topic_of(sink.place, 0),
                                                  b'{"n": "card-4111", "text": ""}')
             letter, = sink.dead_letters(1)
-            self.assertIn("card-4111", letter["reason"])
+            self.assertIn(self.rejection, letter["reason"])
             log = sink.operator.broker.log()
-            self.assertNotIn("card-4111", log)
+            self.assertNotIn(self.rejection, log)
             self.assertRegex(log, r"quoted_value gave up .*: (SQLSTATE|error|warning) \w+")
 
     def test_an_insert_with_expressions_writes_exactly_once(self) -> None:

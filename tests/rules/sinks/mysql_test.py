@@ -16,6 +16,8 @@ def setUpModule() -> None:
 
 class Tests(database.Suite):
     target_class = mysql_or_mariadb()
+    if target_class is OceanBase:  # It does not quote the value.
+        rejection = "Incorrect integer value"
 
     def test_a_row_that_is_too_large_for_the_server_is_a_dead_letter(self) -> None:
         with self.flow("too_large") as (sink, publisher):
