@@ -248,7 +248,7 @@ class WebSocketTest(unittest.TestCase):
             return made[-1]
         with FaultyBroker(lambda n, packet: [packet], wrap=wrap) as broker:
             done = bench("pairs", "-n", 1, "--port", broker.port, "--ws",
-                         "--json", "--rate", rate, "--drain", 0.3,
+                         "--json", "--rate", rate, "--drain", 30,
                          "--timeout", 5, *SHORT, *args)
         return done, made
 

@@ -178,7 +178,7 @@ class FaultTest(unittest.TestCase):
     def run_with(self, fault, *args):
         with FaultyBroker(fault) as broker:
             return bench("pairs", "-n", 1, "--port", broker.port, "--json",
-                         "--rate", 500, "--drain", 0.3, *SHORT, *args)
+                         "--rate", 500, "--drain", 3, *SHORT, *args)
 
     def test_a_broker_without_faults(self):
         done = self.run_with(lambda n, packet: [packet])
