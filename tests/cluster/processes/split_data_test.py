@@ -231,7 +231,8 @@ class ThreeNodes(Case):
                 disk.heal()
                 self.wait_until_split(first, second)
                 if megabytes:  # Only a dead node gets a snapshot of a log that still exists.
-                    eventually(lambda: "node 3 is declared dead" in first.log() + second.log())
+                    eventually(lambda: any("node 3 is declared dead" in x.log().partition(
+                        "split.switch")[2] for x in (first, second)))
                 with Client(first.port).connect("filler") as client:
                     for i in range(2 * megabytes):
                         client.publish_acked(f"filler/{i % 20}", bytes(500_000), retain=True)
