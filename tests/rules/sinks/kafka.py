@@ -68,12 +68,12 @@ class Suite(suite.Suite):
         if self.target.exactly_once:
             topic["cursor_topic"] = "one_lost"
         with self.sink("one_lost", {**self.target.prepare("one_lost"), **topic},
-                       fields="SELECT payload, CASE WHEN payload.text = 'nowhere' THEN 'nowhere' "
+                       fields="SELECT payload, CASE WHEN payload.text = 'astray' THEN 'nowhere' "
                               "ELSE 'one_lost' END AS place",
                        resource_opts={"dead_letter_after": "500ms"}) as sink:
             with Publisher(self.operator.broker.port, sink.place) as publisher:
                 sink.wait_for("success", TOPICS)
-                self.rejects(sink, publisher, "nowhere")
+                self.rejects(sink, publisher, "astray")
                 publisher.go_on()
             self.compare(sink, publisher)
 
