@@ -50,7 +50,8 @@ class FromMqtt(source_suite.AnySource):
 
     def hold(self, count: int) -> DiskFaults:
         """Holds messages of 300 KB for a device that has 3 MB, and a quota of 2.5 MB."""
-        disk = self.start_with_disk("durable.client_share=0.01")
+        disk = self.start_with_disk("durable.client_share=0.01",
+                                    "durable.dead_letter_max_bytes=256MB")
         disk.report_free(900 * MEGABYTE)
         self.connect_source()
         self.leave(self.device())
