@@ -466,6 +466,7 @@ class HttpsCa(Case):
         cls.services = Ca(cls.folder, "CN=Services")
         cls.tls = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH, cafile=cls.services.own.file)
         cls.tls.verify_mode = ssl.CERT_REQUIRED
+        cls.tls.verify_flags &= ~ssl.VERIFY_X509_STRICT  # `Ca` writes few extensions.
         own = cls.services.issue("CN=broker")
         files = {"cacertfile": cls.services.own.file, "certfile": own.file, "keyfile": own.key_file}
         return [*cls.enterClassContext(CaService(cls.ca, cls.tls)).settings,
