@@ -96,19 +96,24 @@ class Markers(unittest.TestCase):
 
     def plant_in_definitions(self) -> None:
         off = {"enable": False}
-        plain = {**off, "ssl": {"enable": False}}
+
+        def plain(fields: list[Json]) -> Json:
+            """Without TLS, the names of its files can be any text."""
+            has_oauth2 = any(x["name"] == "oauth2.enable" for x in fields)
+            return {**off, "ssl": {**off}} | ({"oauth2": {"ssl": {**off}}} if has_oauth2 else {})
+
         for kind in self.root.get("/connector_types"):
             named = {"type": kind["type"], "name": NAME}
             self.ids.add(self.planter.id_of(named))
-            self.planter.create("/connectors", named | plain, kind["connector_settings"],
-                                self.candidates)
+            self.planter.create("/connectors", named | plain(kind["connector_settings"]),
+                                kind["connector_settings"], self.candidates)
             for path in "action", "source":
                 if fields := kind[f"{path}_parameters"]:
                     self.planter.create(f"/{path}s", {**named, **off, "connector": NAME}, fields,
                                         self.candidates, "parameters.")
         for path, ids, fields in backend_ids(self.root):
             self.ids.add(self.planter.id_of(ids))
-            self.planter.create(path, ids | plain, fields, self.candidates)
+            self.planter.create(path, ids | plain(fields), fields, self.candidates)
         self.root.post("/schema_registry_external", {
             "name": NAME, "type": "confluent", "url": self.url("registry"),
             "auth": {"mechanism": "basic", "username": NAME, "password": SECRET}}, 201)

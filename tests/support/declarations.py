@@ -50,6 +50,8 @@ class Planter:
         return ":".join(x for x in parts if x)
 
     def harmless(self, field: Json) -> list[Any]:
+        if field["type"] == "boolean":
+            return [True]
         if field["type"] == "texts":
             return [["LPUSH", "a", "b"], [self.address]]
         if field["type"] == "any":
