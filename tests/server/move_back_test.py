@@ -1,5 +1,6 @@
 """`troupe ctl move back`: the order of a queue, commands that come meanwhile, and broadcasts."""
 
+import collections
 import itertools
 import json
 import pathlib
@@ -244,6 +245,9 @@ class BusyDevices(BackCase):
                                             TOLERATE_SLOW_DISKS, TOLERATE_STALLS, edges=1))
         self.broker = cluster.edges[0]
         self.other.wait_for_link()
+        # A shard's new leader would send the link's last messages again.
+        eventually(lambda: sorted(collections.Counter(cluster.leaders().values()).values())
+                   == [5, 5, 6])
         self.queue_up(*(f"d{i}" for i in range(20)))
         stops = threading.Event()
 
