@@ -256,7 +256,7 @@ void rule_service::publish_problems(const attempt& report) {
     return;
   }
   for (std::size_t i = 0; i < std::min(problems.size(), logged_max); ++i)
-    port_.log(true, "rules", problems[i]);
+    port_.log(!report.interrupted, "rules", problems[i]);
   if (!report.interrupted)
     port_.alarms().raise(file_alarm, problems.front(),
                          {{"changes", std::to_string(problems.size())}},
