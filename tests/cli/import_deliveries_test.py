@@ -40,7 +40,8 @@ class Emqx4(InFolder):
             if line.startswith("["):
                 section = line.strip("[]")
             elif value and section in ("auth", "auto_subscribe", "delayed", "mqtt", "sys_topics"):
-                settings.append(f"{section}.{key}=" + value.strip('"'))
+                value = value.strip('"').replace("${config_dir}", str(self.made))
+                settings.append(f"{section}.{key}={value}")
         with Cluster(*settings, "shards.count=4", TOLERATE_SLOW_DISKS, TOLERATE_STALLS,
                      edges=1) as cluster:
             cluster.wait_until_placed()
