@@ -141,8 +141,9 @@ class System(DevicePages):
             self.click("settings.subject.changed", "[role=tab]")
             self.expect_row("max_payload_size = 2KB", "max_retained_messages = 50")
             self.click("settings.undo", row="max_payload_size = 2KB")
+            bound = self.texts["impact.is.at_most"].format(n=0)
             self.expect("dialog .impact li", [f"{self.texts['impact.of.settings']} 2",
-                                              f"{self.texts['impact.of.connections']} 0"])
+                                              f"{self.texts['impact.of.connections']} {bound}"])
             self.click("act.cancel", "dialog button")
             self.done()
             for changed in ("max_payload_size = 2KB", "enable = false"):
