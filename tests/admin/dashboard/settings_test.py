@@ -18,6 +18,7 @@ from tests.support.api import Api, administrator
 from tests.support.client import Client
 from tests.support.cluster import TOLERATE_SLOW_DISKS, TOLERATE_STALLS, Cluster
 from tests.support.packets import SUBACK, subscribe_packet
+from tests.support.tenants import OPEN_HEAD_OFFICE
 from tests.support.waiting import eventually
 
 LIMIT, REWRITE, ACTOR = "mqtt.max_subscriptions", "rewrite.rules", "actors.flush"
@@ -40,7 +41,7 @@ class ThreeNodes(DevicePages):
     def setUpClass(cls) -> None:
         cls.cluster = cls.enterClassContext(Cluster(
             "allow_anonymous=true", "mqtt.max_subscriptions=50", TOLERATE_SLOW_DISKS,
-            TOLERATE_STALLS, http=True))
+            TOLERATE_STALLS, OPEN_HEAD_OFFICE, http=True))
         cls.broker = cls.cluster.nodes[0]
         cls.key = administrator(cls.broker)
         cls.api = cls.enterClassContext(Api(cls.broker, cls.key))
