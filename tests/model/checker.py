@@ -126,9 +126,11 @@ class Checker:
 
     def was_live(self, first: Publish, early: Delivery) -> bool:
         """Whether `first` was a live message for the connection on which `early` was first sent."""
+        # A late node also learns late that the previous connection has ended.
         return first.answered > early.connection.sent or early.dup and any(
             isinstance(x, Connect) and x.client == early.connection.client
-            and x.sent < first.answered and x.closed > early.message.sent
+            and x.sent < first.answered
+            and (x.closed > early.message.sent or x.connection + 1 == early.connection.connection)
             for x in self.history.requests)
 
     def may_be_recalled(self, late: Delivery) -> bool:

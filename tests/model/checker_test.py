@@ -131,10 +131,14 @@ class ForgedHistoryTest(unittest.TestCase):
         self.history.requests.append(old)
         self.connect(self.device)
         new = self.connections[self.device]
+        self.connect(self.device)
+        third = self.connections[self.device]
+        old.connection, new.connection, third.connection = 1, 2, 3
         for on, dup, old.closed, expected in ((old, False, new.sent, set()),
                                               (new, True, new.sent, set()),
                                               (new, False, new.sent, {"I13"}),
-                                              (new, True, unlock.sent, {"I13"})):
+                                              (new, True, unlock.sent, set()),
+                                              (third, True, unlock.sent, {"I13"})):
             self.device.deliveries = [Delivery(lock, self.now(), on, dup=dup)]
             self.assertEqual(expected, self.verdict(unlock, has_waived_order=lambda: True))
             self.assertEqual({"I13"}, self.verdict(unlock))

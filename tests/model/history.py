@@ -104,7 +104,8 @@ class History:
         shown = list(dict.fromkeys(violation.requests))
         events: list[tuple[float, str]] = []
         if session := violation.session:
-            events += [(x.time, f"{session.client} receives {x.message}" + ", retained" * x.retain)
+            events += [(x.time, f"{session.client} receives {x.message}" + ", retained" * x.retain
+                        + ", with DUP" * x.dup)
                        for x in session.deliveries if x.message in shown]
             shown += [x for x in self.requests
                       if isinstance(x, Connect) and x.client == session.client]
