@@ -28,12 +28,13 @@ async def stay_connected(client: Client, port: int, topic_filter: str = "") -> N
 
 async def overload_line(camera_port: int, viewer_port: int) -> None:
     """Runs until it is cancelled."""
-    camera, picture = Client("camera", Observer()), os.urandom(PICTURE_BYTES)
+    camera = Client("camera", Observer())
 
     async def take_pictures() -> None:
         for i in itertools.count():
             if camera.connected and camera.under_way < UNACKNOWLEDGED_MAX:
-                camera.publish(f"pictures/{i % 32}", picture, 1)
+                # A link would only refer to a picture that it has just carried.
+                camera.publish(f"pictures/{i % 32}", os.urandom(PICTURE_BYTES), 1)
             await asyncio.sleep(1 / PICTURES_A_SECOND)
 
     await asyncio.gather(stay_connected(Client("viewer", Observer()), viewer_port, "pictures/#"),

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Messages of different shards arrive in the order of their acceptance."""
 
+import os
 import select
 import threading
 import time
@@ -224,16 +225,17 @@ class Faults(Clients):
         end = time.monotonic() + 20
         waits = {"pay": [], "note": [], "picture": []}
 
-        def publish(client, name, payload, topics):
+        def publish(client, name, size, topics):
             while (began := time.monotonic()) < end:
+                payload = os.urandom(size)  # A link would only refer to a repeated one.
                 code = client.publish_acked(f"{name}/{len(waits[name]) % topics}", payload)
                 self.assertLess(code, 0x80)
                 waits[name].append(time.monotonic() - began)
                 time.sleep(0.04)
 
         threads = [threading.Thread(target=publish, args=(self.connect(number), *what))
-                   for number, what in ((0, ("picture", bytes(200_000), 2)),
-                                        (1, ("pay", b"", 64)), (0, ("note", b"", 64)))]
+                   for number, what in ((0, ("picture", 200_000, 2)),
+                                        (1, ("pay", 0, 64)), (0, ("note", 0, 64)))]
         for thread in threads:
             thread.start()
         for thread in threads:
