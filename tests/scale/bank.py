@@ -77,6 +77,16 @@ class Bank(contextlib.ExitStack):
         yield
         self.start()
 
+    def lead_on_first_node(self) -> None:
+        """Answers from another node would also cost the bounded buffers of its link."""
+        if cluster := self.cluster:
+            others = [x.name for x in self.nodes[1:]]
+            for name in others:
+                eventually(lambda: self.node.ctl("cluster", "transfer", name).returncode == 0)
+            eventually(lambda: cluster.leaders().get(0) == self.node.name)
+            for name in others:
+                self.node.ask("cluster", "transfer", name, "--back")
+
     def retain(self, topics: Iterable[str], payload: bytes) -> None:
         """An empty payload clears the topics."""
         publish_each(self.node.port, topics, payload, retain=True)

@@ -62,6 +62,7 @@ class Caller:
         bank.devices.store(bank.node.port, self.names)
         with bank.stopped():
             pass
+        bank.lead_on_first_node()
         self.api: Any = bank.api
         self.node = bank.node
         self.online = self.names[::CONNECTED_SHARE]
