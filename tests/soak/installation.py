@@ -32,7 +32,7 @@ RETENTION = "10m"
 KEY_EXCHANGE = "X25519"
 SETTINGS = (
     "http.enable=true", "devices.sole_authenticator=true", "devices.files.enable=true",
-    "listeners.ssl.balancer.proxy_protocol=true",
+    "listeners.tcp.local.namespace=@head-office", "listeners.ssl.balancer.proxy_protocol=true",
     f"listeners.ssl.balancer.ssl_options.groups={KEY_EXCHANGE}",
     # One connection reads all readings, and 32 for each round trip would not keep up.
     "listeners.ssl.balancer.max_inflight=512",
